@@ -94,6 +94,8 @@ pub struct Transaction {
     pub statement: String,
     /// It changes the schema or the accounts.
     pub is_ddl: bool,
+    /// It has a definition that the server has written, as for `CREATE TABLE … SELECT`, and that does not name InnoDB.
+    pub may_create_other_engine: bool,
 }
 
 /// What a binary log consists of.
@@ -129,6 +131,13 @@ fn number(bytes: &[u8], at: usize, length: usize) -> u64 {
 fn query_text(body: &[u8]) -> &[u8] {
     let start = 13 + number(body, 11, 2) + number(body, 8, 1) + 1;
     body.get(start as usize..).unwrap_or_default()
+}
+
+/// The server writes each column on a line of its own, and names the engine only if the client has.
+fn is_generated_without_innodb(statement: &[u8]) -> bool {
+    let definition =
+        (statement.starts_with(b"CREATE ")).then(|| String::from_utf8_lossy(statement));
+    definition.is_some_and(|text| text.contains("` (\n  `") && !text.contains("\n) ENGINE=InnoDB"))
 }
 
 fn one_line(text: &[u8]) -> String {
@@ -275,6 +284,8 @@ impl<R: Read> Reader<R> {
             };
             if transaction.statement.is_empty() {
                 transaction.statement = one_line(text);
+                transaction.may_create_other_engine =
+                    kind == QUERY && is_generated_without_innodb(text);
             }
             fingerprint.update(match kind {
                 // Rows, after the table's ID and the flags, which differ between servers.

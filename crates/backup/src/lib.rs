@@ -17,6 +17,7 @@ pub mod config;
 pub mod disk;
 pub mod guard;
 pub mod jobs;
+mod keyless;
 mod outside;
 mod pause;
 pub mod plan;

@@ -6,7 +6,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::{BufWriter, Write};
-use std::time::Duration;
+use std::ops::Range;
+use std::time::{Duration, Instant};
 
 use quorate_mariadb::events::{self, Effect};
 use quorate_mariadb::statement::{after, first_name, literal, qualified};
@@ -14,6 +15,7 @@ use quorate_mariadb::statement::{after, first_name, literal, qualified};
 use crate::archive::Archive;
 use crate::binlog::{self, Content, Gtid, MAGIC, Transaction};
 use crate::catalog::{Log, Name};
+use crate::keyless::{self, Keyless};
 use crate::restore::Point;
 use crate::scratch::{RELAY_LOG, Scratch};
 use crate::state::{self, State};
@@ -21,7 +23,11 @@ use crate::{Error, ErrorKind, Progress, Result, cannot, disk};
 
 /// A part ends with the transaction that reaches this size.
 const PART_BYTES: u64 = 32 << 20;
+/// The errors for a statement that the server has logged garbled, and for a missing table (two), routine, trigger, sequence and view.
+const IGNORED_BY_GALERA: [&str; 7] = ["1064", "1051", "1146", "1305", "1360", "4091", "4092"];
 const PAUSE_MAX: Duration = Duration::from_millis(40);
+/// After one transaction has searched for rows for this long, its tables are checked for an index.
+const SEARCH_PATIENCE: Duration = Duration::from_millis(500);
 const LIMIT: Duration = Duration::from_secs(3600);
 
 /// The transactions in the relay log.
@@ -33,6 +39,15 @@ struct Part {
     transactions: Vec<(u64, Gtid)>,
 }
 
+/// The replication thread was stopped, because it searched tables without an index.
+struct Interruption {
+    /// Where that transaction begins and ends in the relay log.
+    transaction: Range<u64>,
+    /// Where the thread must continue. It may have finished the transaction just then.
+    offset: u64,
+    tables: Vec<Keyless>,
+}
+
 struct Replay<'a> {
     scratch: &'a mut Scratch,
     archive: &'a Archive,
@@ -41,6 +56,8 @@ struct Replay<'a> {
     states: &'a [u64],
     /// The transactions that one of them supersedes, and that may therefore fail.
     superseded: BTreeSet<u64>,
+    /// The schema changes of the part that Galera has replicated. Their object may have existed only on the writer.
+    replicated_changes: BTreeSet<u64>,
     progress: Progress<'a>,
     part: Option<Part>,
     /// The first events of a transaction, until it is known what it does.
@@ -78,6 +95,7 @@ pub fn run(
         archive,
         states: &point.states,
         superseded: BTreeSet::new(),
+        replicated_changes: BTreeSet::new(),
         scratch,
         point,
         progress,
@@ -222,6 +240,9 @@ impl Replay<'_> {
         if is_about_accounts && !self.states.is_empty() {
             self.superseded.insert(transaction.gtid.number);
         }
+        if self.point.is_of_galera && transaction.is_ddl && !self.is_compound {
+            self.replicated_changes.insert(transaction.gtid.number);
+        }
         if let Some(part) = &mut self.part {
             part.transactions.push((part.bytes, transaction.gtid));
         } else {
@@ -279,7 +300,7 @@ impl Replay<'_> {
             .transpose()?;
         let mut next = Some(MAGIC.len() as u64);
         while let Some(offset) = next
-            && let Err(error) = self.run_thread(&part, offset)
+            && let Err(error) = self.apply_from(&part, offset)
         {
             let failed = error
                 .transaction
@@ -291,27 +312,71 @@ impl Replay<'_> {
                 .find(|it| it.1.number > failed)
                 .map(|it| it.0);
         }
+        self.replicated_changes.clear();
         if let Some((effect, before)) = self.effect.zip(before) {
             self.correct_event(effect, &before)?;
         }
         self.check_widths()
     }
 
-    fn run_thread(&mut self, part: &Part, start: u64) -> Result {
-        let (database, mut pause) = (&mut self.scratch.server.0, Duration::from_millis(1));
-        database.query(
-            &format!("CHANGE MASTER TO relay_log_file = '{RELAY_LOG}', relay_log_pos = {start}"),
-            LIMIT,
-        )?;
-        database.query("START SLAVE SQL_THREAD", LIMIT)?;
+    /// Applies the part from an offset on. A transaction that needs an index gets one, and no other transaction sees it.
+    fn apply_from(&mut self, part: &Part, mut start: u64) -> Result {
+        while start < part.bytes
+            && let Some(interruption) = self.run_thread(part, start..part.bytes, true)?
+        {
+            let Interruption {
+                transaction,
+                offset,
+                mut tables,
+            } = interruption;
+            if offset == transaction.start {
+                tables.retain(|table| table.add_index(&mut self.scratch.server));
+                self.run_thread(part, transaction.clone(), false)?;
+                for table in tables {
+                    table.drop_index(&mut self.scratch.server)?;
+                }
+            }
+            start = offset.max(transaction.end);
+        }
+        Ok(())
+    }
+
+    fn run_thread(
+        &mut self,
+        part: &Part,
+        bytes: Range<u64>,
+        may_interrupt: bool,
+    ) -> Result<Option<Interruption>> {
+        let (server, mut pause) = (&mut self.scratch.server, Duration::from_millis(1));
+        let place = |offset| format!("relay_log_file = '{RELAY_LOG}', relay_log_pos = {offset}");
+        server.query(&format!("CHANGE MASTER TO {}", place(bytes.start)))?;
+        server.query(&match bytes.end < part.bytes {
+            true => format!("START SLAVE SQL_THREAD UNTIL {}", place(bytes.end)),
+            false => "START SLAVE SQL_THREAD".to_owned(),
+        })?;
+        let offset_in = |status: &BTreeMap<String, String>| match status.get("Relay_Log_File") {
+            Some(file) if file != RELAY_LOG => part.bytes,
+            _ => (status.get("Relay_Log_Pos")).map_or(0, |text| text.parse().unwrap_or(0)),
+        };
+        let (mut known_offset, mut checked_at) = (bytes.start, Instant::now());
         loop {
             std::thread::sleep(pause);
             pause = PAUSE_MAX.min(pause * 3 / 2);
-            let status = database.record("SHOW SLAVE STATUS", LIMIT)?;
+            let status = server.0.record("SHOW SLAVE STATUS", LIMIT)?;
             let value = |name: &str| status.get(name).map_or("", String::as_str);
-            let offset = value("Relay_Log_Pos").parse().unwrap_or(0);
+            let offset = offset_in(&status);
+            if offset >= bytes.end {
+                return server.query("STOP SLAVE").map(|_| None);
+            }
             let index = part.transactions.partition_point(|it| it.0 <= offset) - 1;
             if value("Slave_SQL_Running") != "Yes" {
+                // The other servers have ignored this error too. If the object matters, its rows fail, or the comparison does.
+                let number = part.transactions[index].1.number;
+                if IGNORED_BY_GALERA.contains(&value("Last_SQL_Errno"))
+                    && self.replicated_changes.contains(&number)
+                {
+                    self.superseded.insert(number);
+                }
                 // The rest is the statement, with its passwords.
                 let cause = value("Last_SQL_Error")
                     .split("Default database")
@@ -329,8 +394,23 @@ impl Replay<'_> {
                         .trim_end_matches(" on query"),
                 ));
             }
-            if offset >= part.bytes || value("Relay_Log_File") != RELAY_LOG {
-                return Ok(database.query("STOP SLAVE", LIMIT).map(drop)?);
+            if std::mem::replace(&mut known_offset, offset) != offset {
+                checked_at = Instant::now();
+            } else if may_interrupt
+                && checked_at.elapsed() >= SEARCH_PATIENCE
+                && value("Slave_SQL_Running_State").contains("find_row")
+            {
+                checked_at = Instant::now();
+                let tables = keyless::in_use(server)?;
+                if !tables.is_empty() {
+                    server.query("STOP SLAVE")?;
+                    let next = part.transactions.get(index + 1);
+                    return Ok(Some(Interruption {
+                        transaction: offset..next.map_or(part.bytes, |(start, _)| *start),
+                        offset: offset_in(&server.0.record("SHOW SLAVE STATUS", LIMIT)?),
+                        tables,
+                    }));
+                }
             }
             disk::require_room(&self.scratch.directory, 0)?;
             let done = self.count - (part.transactions.len() - index) as u64;

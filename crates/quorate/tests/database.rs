@@ -151,6 +151,28 @@ fn every_point_is_restored_across_crashes_and_merged_logs() {
     assert_eq!(server.json(&["verify"]).unwrap()["problems"], json!([]));
 }
 
+/// With a search of the table for each row, the replay would take an hour.
+#[test]
+fn changes_to_many_rows_of_a_table_without_an_index_are_replayed() {
+    let Some(mut server) = server("keyless") else {
+        return;
+    };
+    server.start_archive().unwrap();
+    backup(&server);
+    server
+        .sql(
+            "USE d; CREATE TABLE log (n INT, note TEXT, place POINT, half INT AS (n DIV 2));
+            INSERT INTO log (n, note) SELECT seq % 150000, MD5(seq % 150000) FROM seq_1_to_200000;
+            UPDATE log SET note = NULL WHERE n % 3 = 0; ALTER TABLE log MODIFY n LONGTEXT;
+            DELETE FROM log WHERE n % 2 = 0",
+        )
+        .unwrap();
+    write(&server);
+    // The restore test compares definitions too.
+    let test = server.json(&["verify", "--restore"]).unwrap();
+    assert_eq!(test["test"]["tables"], 2, "{test}");
+}
+
 #[test]
 fn a_damaged_copy_or_a_wrong_key_is_refused_and_leaves_nothing() {
     let Some(mut server) = server("damage") else {

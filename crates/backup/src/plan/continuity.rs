@@ -44,6 +44,8 @@ fn changes_definitions(transaction: &Transaction) -> bool {
     let had_no_effect = words == ["DROP", "TRIGGER", "IF", "EXISTS"];
     transaction.is_ddl
         && !had_no_effect
+        // Galera does not replicate `CREATE TABLE … SELECT` with another engine, nor any row of that table. Its conversion logs both.
+        && !transaction.may_create_other_engine
         && !words.iter().any(|it| {
             [
                 "TRUNCATE",

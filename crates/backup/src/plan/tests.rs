@@ -339,6 +339,36 @@ fn follow(log: &str, running_since: Option<u64>) -> (Vec<u64>, bool) {
 }
 
 #[test]
+fn a_local_statement_ends_the_timeline_only_if_later_rows_can_depend_on_it() {
+    for (statement, may_create_other_engine, is_gap) in [
+        ("DROP TRIGGER IF EXISTS absent", false, false),
+        ("DROP TRIGGER present", false, true),
+        ("CREATE TABLE `t` (", true, false),
+        ("CREATE TABLE `t` (", false, true),
+    ] {
+        let head = Head {
+            origin: "uuid".into(),
+            first: 1,
+            last: 5,
+            ..Head::default()
+        };
+        let mut continuity = Continuity::new(&head, None);
+        continuity.judge(&Item::Before(vec![gtid(5)]));
+        let verdict = continuity.judge(&Item::Transaction(Transaction {
+            gtid: Gtid {
+                domain: 1,
+                ..gtid(1)
+            },
+            statement: statement.to_owned(),
+            is_ddl: true,
+            may_create_other_engine,
+            ..Transaction::default()
+        }));
+        assert_eq!(verdict != Verdict::Skip, is_gap, "{statement}");
+    }
+}
+
+#[test]
 fn the_archive_continues_only_from_a_server_with_the_same_history() {
     for (case, log, taken, has_gap) in [
         (
