@@ -20,6 +20,9 @@ pub struct Contents {
     pub accounts: Option<u64>,
     /// The same for the definitions, by database.
     pub schemas: Option<BTreeMap<String, u64>>,
+    /// A checksum of the first rows of each table whose definition has changed lately.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub samples: BTreeMap<String, u64>,
     /// How many tables it could open when the checksums were last made.
     pub tables: usize,
     /// Those that it could not.

@@ -4,10 +4,11 @@
 //! writes wait while its last transaction stays the same.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use crate::backlog::{Backlog, Reading};
 use crate::health::{Inspection, Kind, Symptom};
-use crate::session::{Session, lock_holders, switchover_obstacle};
+use crate::session::{Session, is_deadlocked, lock_holders, switchover_obstacle};
 
 /// Shorter pauses are normal, and are not reported.
 const NOTICE_MS: u64 = 2_000;
@@ -131,6 +132,8 @@ pub struct Findings {
     pub symptoms: Vec<(Symptom, u64)>,
     /// For how long the server has committed nothing.
     pub no_commit_ms: u64,
+    /// For how long its samples have shown two schema changes that wait for each other.
+    pub deadlocked_ms: u64,
     /// It has changed rows in the last seconds.
     pub is_applying: bool,
     /// The answer to the last inspection.
@@ -167,6 +170,8 @@ pub struct Diagnosis {
     /// Since when the local HAProxy reports the server as down.
     closed_since_ms: Option<u64>,
     lost_since_ms: Option<u64>,
+    /// From the first to the last of the consecutive samples with a deadlock.
+    deadlocked_ms: Option<Range<u64>>,
     inspection: Option<Inspection>,
     lock_holders: Vec<(u64, String)>,
     backlog: Backlog,
@@ -195,6 +200,8 @@ impl Diagnosis {
             self.waited_at_ms = Some(now_ms);
         }
         self.note_backlog(now_ms, sample);
+        let since_ms = (self.deadlocked_ms.take()).map_or(now_ms, |times| times.start);
+        self.deadlocked_ms = (commits == 0 && is_deadlocked(sessions)).then_some(since_ms..now_ms);
         let holders = lock_holders(sessions, self.is_applying(now_ms));
         self.lock_holders = Vec::from_iter(holders.iter().map(|it| (it.id, it.to_string())));
         if let Some(id) = sample.inspection.clone() {
@@ -240,7 +247,9 @@ impl Diagnosis {
         let searching = sample.sessions.iter().find(is_searching);
         let is_stalled = (self.committed).is_some_and(|(_, since_ms)| since_ms < now_ms);
         self.searched_table = (searching.filter(|_| is_stalled))
-            .map(|applier| applier.written_tables[..applier.written_tables.len().min(3)].join(" or "))
+            .map(|applier| {
+                applier.written_tables[..applier.written_tables.len().min(3)].join(" or ")
+            })
             .or(self.searched_table.take())
             .filter(|_| reading.queue > 0);
     }
@@ -319,6 +328,7 @@ impl Diagnosis {
         Findings {
             symptoms,
             no_commit_ms,
+            deadlocked_ms: (self.deadlocked_ms.as_ref()).map_or(0, |times| times.end - times.start),
             is_applying: self.is_applying(now_ms),
             inspection: self.inspection.clone(),
             lock_holders: self.lock_holders.clone(),

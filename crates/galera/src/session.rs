@@ -38,6 +38,8 @@ pub struct Session {
     pub host: String,
     /// For how long it has run its statement, or has been idle.
     pub seconds: u64,
+    /// It was told to end, and has not ended yet.
+    pub is_killed: bool,
     /// What it is doing.
     pub state: String,
     /// Its statement; empty if it is idle.
@@ -127,6 +129,16 @@ impl Session {
     pub(crate) fn holds_global_lock(&self) -> bool {
         self.is_client() && self.holds(&GLOBAL_LOCKS) && self.statement != SET_READ_ONLY
     }
+}
+
+/// Whether a schema change waits for a session that it has aborted, while that one waits for its turn after it.
+/// `CREATE VIEW` can cause this, because it locks its tables before Galera has ordered it.
+pub(crate) fn is_deadlocked(sessions: &[Session]) -> bool {
+    let is_victim = |it: &Session| it.is_killed && it.state == "Waiting to execute in isolation";
+    let is_blocked = |it: &Session| !it.is_killed && it.holds(&SCHEMA_LOCKS) && it.is_waiting();
+    sessions.iter().any(is_victim)
+        && sessions.iter().any(is_blocked)
+        && !sessions.iter().any(Session::changes_schema)
 }
 
 /// The clients that others may be waiting for, the oldest first: those with an explicit lock, or else those with any.

@@ -18,10 +18,15 @@ const REJOIN_MS: u64 = 60_000;
 const SILENT_MS: u64 = 60_000;
 /// The same, if the other servers have already dropped it.
 const SILENT_AND_DROPPED_MS: u64 = 2_000;
+/// How long a deadlock of schema changes must be seen. Only the end of the process resolves it.
+const DEADLOCKED_MS: u64 = 2_000;
 /// How long a server gets to catch up after the sessions that held locks were closed.
 const CATCH_UP_MS: u64 = 5_000;
 /// The longest pause of all writes that a server may cause before it is acted on, if it could also lag behind.
 const PAUSE_MS_MAX: u64 = 2_000;
+/// What a full state transfer is assumed to need: this time, and one more millisecond for so many bytes.
+const COPY_MS_MIN: u64 = 30_000;
+const COPIED_BYTES_A_MS: u64 = 50_000;
 /// By then the other servers have reported whether their files were deleted too.
 const FILES_LOST_MS: u64 = 5_000;
 
@@ -89,6 +94,8 @@ pub struct Observation {
     pub is_inconsistent: bool,
     /// A full state transfer is requested for it.
     pub needs_copy: bool,
+    /// The size of its files. It is measured only while the server is behind.
+    pub data_bytes: Option<u64>,
     /// Its symptoms.
     pub findings: Findings,
 }
@@ -122,6 +129,8 @@ pub enum Step {
     ReplaceFiles,
     /// Shut it down, because its data differs from the others'. It then gets a full state transfer.
     ReplaceData,
+    /// Request a full state transfer, because it is further behind than that takes.
+    RequestCopy,
     /// Kill it. The resource has failed.
     Fail(Trouble),
 }
@@ -131,6 +140,8 @@ pub enum Step {
 pub enum Trouble {
     /// It does not answer.
     Hung,
+    /// Two schema changes wait for each other.
+    Deadlocked,
     /// Its disk finishes no write.
     DiskHung,
     /// Its start or state transfer makes no progress.
@@ -143,6 +154,7 @@ impl fmt::Display for Trouble {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         out.write_str(match self {
             Self::Hung => "the server does not answer queries",
+            Self::Deadlocked => "two schema changes have deadlocked the server",
             Self::DiskHung => "the data disk has finished no write within commit_timeout",
             Self::TransferStalled => {
                 "the starting server has not changed its files within transfer_timeout"
@@ -273,6 +285,7 @@ impl Cluster {
                 self.eviction(name, server)
                     .or_else(|| self.end_flow_control(name, server, limits))
                     .or_else(|| self.replace_files(name, server))
+                    .or_else(|| self.copy_instead_of_applying(name, server, limits))
                     .or(read_only)
                     .unwrap_or(Step::Continue)
             }
@@ -288,6 +301,9 @@ impl Cluster {
                 true => Step::Restart,
                 false => Step::Fail(Trouble::Hung),
             });
+        }
+        if server.findings.deadlocked_ms >= DEADLOCKED_MS {
+            return Some(Step::Fail(Trouble::Deadlocked));
         }
         // A restart does not repair a disk. It helps only if the others can continue, for which they need a majority.
         if let Some(lasted_ms) = server.findings.lasted_ms(Kind::DiskHung) {
@@ -348,6 +364,23 @@ impl Cluster {
         }
         (is_spare && server.findings.lasted_ms(Kind::FilesLost)? >= FILES_LOST_MS)
             .then_some(Step::ReplaceFiles)
+    }
+
+    /// Nothing tells how long a transaction will still take. In a table without a key, that grows with the square of the rows.
+    fn copy_instead_of_applying(
+        &self,
+        name: &str,
+        server: &Observation,
+        limits: Limits,
+    ) -> Option<Step> {
+        let findings = &server.findings;
+        let copy_ms = COPY_MS_MIN + server.data_bytes? / COPIED_BYTES_A_MS;
+        let is_slow = findings.lasted_ms(Kind::Behind)? >= copy_ms
+            && findings.no_commit_ms >= CATCH_UP_MS
+            && findings.lasted_ms(Kind::SchemaChange).is_none();
+        let is_spare = self.writer.as_deref() != Some(name) && self.has_replacement(name);
+        (limits.permits_lag && is_slow && is_spare && server.phase == Phase::Synced)
+            .then_some(Step::RequestCopy)
     }
 
     fn step_outside(&self, name: &str, server: &Observation) -> Step {

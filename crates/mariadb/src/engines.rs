@@ -65,7 +65,8 @@ impl Table {
 
     /// Converts a table that is equal on all servers.
     pub fn alter(&self, server: &mut Database) -> Result {
-        let statement = alter_statement(&self.qualified());
+        // Otherwise a client's `CREATE VIEW` can lock the table during the conversion, and the two then deadlock.
+        let statement = alter_statement(&self.qualified()) + ", LOCK = EXCLUSIVE";
         server.query(&statement, LIMIT).map(drop)
     }
 

@@ -6,6 +6,8 @@ use std::time::Duration;
 use crate::statement::{qualified, quoted};
 use crate::{Database, Result, SqlError};
 
+/// Raise it when equal definitions get another checksum. Servers with different revisions are not compared.
+pub const REVISION: u32 = 2;
 /// The group of the accounts. The other groups are quoted names of databases.
 pub const ACCOUNTS: &str = "the accounts";
 const LIMIT: Duration = Duration::from_secs(3600);
@@ -64,6 +66,8 @@ pub struct Table {
     pub engine: String,
     /// It has a primary key.
     pub has_key: bool,
+    /// A checksum of its definition.
+    pub definition: u64,
 }
 
 /// What a server has.
@@ -77,7 +81,7 @@ pub struct Inventory {
     pub unreadable: Vec<String>,
 }
 
-fn checksum(text: &str) -> u64 {
+pub(crate) fn checksum(text: &str) -> u64 {
     let digest = ring::digest::digest(&ring::digest::SHA256, text.as_bytes());
     digest.as_ref()[..6]
         .iter()
@@ -87,6 +91,8 @@ fn checksum(text: &str) -> u64 {
 /// A table's definition without its counter, which differs between servers, and its directories, which a restore does not use.
 pub(crate) fn comparable(definition: &str) -> String {
     let mut text = definition.replace(" DIRECTORY = '", " DIRECTORY='");
+    // After `CREATE TABLE … SELECT`, only the other servers show this for a column that an outer join has made nullable.
+    text = text.replace(" DEFAULT NULL", "");
     for (start, end) in [
         ("AUTO_INCREMENT=", ' '),
         (" DATA DIRECTORY='", '\''),
@@ -182,6 +188,7 @@ impl Inventory {
                     name,
                     engine,
                     has_key: definition.contains("\n  PRIMARY KEY ("),
+                    definition: checksum(&comparable(&definition)),
                 });
             }
         }

@@ -10,6 +10,7 @@ pub mod events;
 pub mod imports;
 pub mod inventory;
 mod login;
+pub mod sample;
 pub mod statement;
 
 pub use connection::{Database, Effect, SqlError};

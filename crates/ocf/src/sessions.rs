@@ -19,12 +19,13 @@ pub const TRANSACTIONS_CACHED: Duration = Duration::from_millis(110);
 pub fn list(database: &mut Database, limit: Duration) -> Result<Vec<Session>, SqlError> {
     const PROCESSLIST: &str = "SHOW PROCESSLIST";
     let session = |row: Vec<String>| match &row[..] {
-        [id, user, host, _, _, seconds, state, statement, ..] if statement != PROCESSLIST => {
+        [id, user, host, _, command, seconds, state, statement, ..] if statement != PROCESSLIST => {
             Some(Session {
                 id: id.parse().ok()?,
                 user: user.clone(),
                 host: host.clone(),
                 seconds: seconds.parse().unwrap_or(0),
+                is_killed: command == "Killed",
                 state: state.clone(),
                 statement: quorate_mariadb::statement::redacted(statement),
                 ..Session::default()

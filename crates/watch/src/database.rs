@@ -11,13 +11,14 @@ use quorate_galera::contents::{Contents, some_of};
 use quorate_galera::{Cluster, Role};
 use quorate_mariadb::account::Account;
 use quorate_mariadb::inventory::{self, ACCOUNTS, Inventory};
-use quorate_mariadb::{Database, Result, SqlError, definers, events};
+use quorate_mariadb::{Database, Result, SqlError, definers, events, sample};
 use quorate_probe::settings;
 use quorate_status::events::Event;
 use quorate_status::galera::roster::Roster;
 use quorate_status::sections;
 
 use crate::board::{Board, Found};
+use crate::decide::changes::ChangedTables;
 use crate::decide::divergence::Divergence;
 use crate::{cluster, host};
 
@@ -26,6 +27,8 @@ pub const EVERY: Duration = Duration::from_secs(2);
 const LIMIT: Duration = Duration::from_secs(3600);
 /// A change is reported after this time, by which the other servers have withdrawn their earlier reports.
 const SETTLES_IN: Duration = Duration::from_secs(5);
+/// For this long after a change, the report has a sample of the changed tables' rows.
+const ROWS_COMPARED_FOR: Duration = Duration::from_secs(45);
 /// Without a change the server is read this often, or as often as 1 % of the time allows.
 const READ_EVERY: Duration = Duration::from_secs(60);
 /// A lock or a load in progress causes a few refusals.
@@ -51,6 +54,7 @@ pub struct Keeper {
     writes: (quorate_galera::gcache::Writes, Instant),
     /// The last transaction that the server had received in the previous round.
     received: u64,
+    changes: ChangedTables,
     divergence: Divergence,
     began: Instant,
 }
@@ -70,6 +74,7 @@ impl Keeper {
             read: (now, Duration::ZERO),
             writes: (Default::default(), now),
             received: 0,
+            changes: ChangedTables::default(),
             divergence: Divergence::default(),
             began: now,
         })
@@ -128,6 +133,7 @@ impl Keeper {
                 .and_then(|()| self.sync_definitions())
                 .and_then(|()| self.keep_events(role()))
                 .and_then(|()| self.read_if_due())
+                .and_then(|()| self.sample_rows())
                 .and_then(|()| self.sample_writes()),
             false => Ok(()),
         };
@@ -190,6 +196,25 @@ impl Keeper {
         }
     }
 
+    fn sample_rows(&mut self) -> Result {
+        self.contents.samples.clear();
+        if self.contents.schemas.is_none() || !self.own.keeps_servers_equal {
+            return Ok(());
+        }
+        if self.version.1.elapsed() >= ROWS_COMPARED_FOR {
+            self.changes.forget();
+        }
+        for table in self.changes.names() {
+            match sample::of(&mut self.database, table) {
+                Ok(sum) => drop(self.contents.samples.insert(table.clone(), sum)),
+                // It is locked, or was dropped meanwhile.
+                Err(SqlError::Refused(_)) => break,
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(())
+    }
+
     fn sample_writes(&mut self) -> Result {
         if Instant::now() >= self.writes.1 {
             self.writes.1 = Instant::now() + SAMPLE_EVERY;
@@ -212,6 +237,7 @@ impl Keeper {
     }
 
     fn withdraw(&mut self) {
+        self.contents.samples.clear();
         (
             self.contents.accounts,
             self.contents.schemas,
@@ -322,6 +348,10 @@ impl Keeper {
         }
         let (database, contents) = (&mut self.database, &mut self.contents);
         let inventory = Inventory::read(database)?;
+        let comparable = (inventory.tables.iter()).filter(|it| it.has_key && it.engine == "INNODB");
+        (self.changes).note(BTreeMap::from_iter(
+            comparable.map(|table| (table.name.clone(), table.definition)),
+        ));
         let (unreplicated, mut with_rows) = (inventory.unreplicated(database)?, Vec::new());
         for table in &unreplicated {
             let is_empty = database
@@ -329,7 +359,8 @@ impl Keeper {
                 .is_ok_and(|it| it.is_empty());
             with_rows.extend((!is_empty).then_some(&table.name));
         }
-        contents.version = database.query("SELECT @@version", LIMIT)?.concat().concat();
+        let version = database.query("SELECT @@version", LIMIT)?.concat().concat();
+        contents.version = format!("{version}, checksums {}", inventory::REVISION);
         contents.unreplicated = some_of(
             unreplicated
                 .iter()

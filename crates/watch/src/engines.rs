@@ -97,9 +97,11 @@ impl<'b> Converter<'b> {
             }
             // A client's schema change can interrupt the search, which is then repeated.
             if has_work && self.search().is_ok() {
+                // Two schema changes at once can deadlock the server, so a client's series of them goes first.
+                let is_quiet = known_times == directory_times(&self.data_directory);
                 known_times = times;
                 let searched_in = began.elapsed();
-                if let Some((table, method)) = self.conversions.due(self.now_ms()) {
+                if is_quiet && let Some((table, method)) = self.conversions.due(self.now_ms()) {
                     self.convert(&table, method);
                 }
                 // With many tables, searching takes at most a quarter of the time.

@@ -84,7 +84,10 @@ impl Refusals {
         let Some(first) = targets.first() else {
             return;
         };
-        match Listener::open(first.ip(), targets.iter().map(|to| to.port()).collect()) {
+        match Listener::open(
+            first.ip(),
+            targets.iter().map(std::net::SocketAddr::port).collect(),
+        ) {
             Ok(listener) => self.listener = Some(listener),
             Err(error) if error.kind() == ErrorKind::AddrNotAvailable => {}
             Err(error) if self.last_error == Some(error.kind()) => {}

@@ -12,6 +12,7 @@ fn client(id: u64, state: &str, statement: &str, locks: &[&str]) -> Session {
         user: "app".to_owned(),
         host: "192.0.2.1:4000".to_owned(),
         seconds: 5,
+        is_killed: false,
         state: state.to_owned(),
         statement: statement.to_owned(),
         locks: locks.iter().map(|it| (*it).to_owned()).collect(),
@@ -487,4 +488,59 @@ fn a_server_that_is_behind_names_the_table_that_it_searches() {
     let findings = lasting(12, &sample(Role::Reader, &queue, &[searching]));
     let behind = Symptom::new(Kind::Behind, "`shop`.`log`");
     assert!(findings.symptoms.iter().any(|(it, _)| *it == behind));
+}
+
+#[test]
+fn a_server_that_is_further_behind_than_a_copy_takes_gets_one() {
+    let applying = |seconds, commits_a_second| {
+        after(seconds, &Disk::default(), |second| {
+            let (queue, rows) = ((40 + second * 10).to_string(), (second + 1).to_string());
+            let values = [
+                ("wsrep_local_recv_queue", &*queue),
+                ("handler_delete", &rows),
+            ];
+            committing(&sample(Role::Reader, &values, &[]), commits_a_second)(second)
+        })
+    };
+    let step = |cluster: &Cluster, gigabytes: u64, findings| {
+        let server = Observation {
+            phase: Phase::Synced,
+            data_bytes: Some(gigabytes << 30),
+            findings,
+            ..Observation::default()
+        };
+        let limits = Limits {
+            permits_lag: true,
+            ..LIMITS
+        };
+        cluster.step("b", &server, limits)
+    };
+    assert_eq!(step(&site(), 1, applying(60, 0)), Step::RequestCopy);
+    assert_eq!(step(&site(), 1, applying(45, 0)), Step::Continue);
+    assert_eq!(step(&site(), 100, applying(600, 0)), Step::Continue);
+    assert_eq!(step(&site(), 1, applying(600, 1)), Step::Continue);
+    let without_writer = with(site(), 0, Kind::DiskFull);
+    assert_eq!(step(&without_writer, 1, applying(60, 0)), Step::Continue);
+}
+
+#[test]
+fn a_server_whose_schema_changes_have_deadlocked_is_killed() {
+    let waiting = |id, statement| {
+        let state = "Waiting to execute in isolation";
+        client(id, state, statement, &["MDL_BACKUP_DDL"])
+    };
+    let victim = Session {
+        is_killed: true,
+        ..waiting(7, "CREATE VIEW v AS SELECT * FROM t")
+    };
+    let step_with = |seconds, sessions: &[Session]| {
+        let findings = lasting(seconds, &sample(Role::Writer, &[], sessions));
+        step(&site(), "a", findings)
+    };
+    let deadlock = [victim.clone(), waiting(8, "ALTER TABLE t FORCE")];
+    assert_eq!(step_with(1, &deadlock), Step::Continue);
+    assert_eq!(step_with(3, &deadlock), Step::Fail(Trouble::Deadlocked));
+    // A client has interrupted a statement that waits behind a long schema change.
+    let queue = [victim, waiting(8, "DROP TABLE u"), alter()];
+    assert_eq!(step_with(30, &queue), Step::Continue);
 }

@@ -109,7 +109,7 @@ impl Applier {
                 Meaning::Nothing => {}
                 Meaning::Savepoint => self.run(narrowed(&text))?,
                 Meaning::Truncation(table) if !has_failed => {
-                    self.truncation = Some(self.truncation_of(&table)?)
+                    self.truncation = Some(self.truncation_of(&table)?);
                 }
                 _ => {
                     return Err(cannot_follow(&format!(

@@ -20,6 +20,8 @@ pub const RETRANSMIT: &str = "evs.join_retrans_period=PT0.1S";
 const WITHOUT_OPTIONS_PLUGIN: &str = "--loose-plugin-wsrep-provider=OFF";
 /// How long a server outside the primary component gets to apply what it has received.
 const SHUTDOWN_LIMIT: Duration = Duration::from_secs(120);
+/// How long one whose data will be replaced gets to leave the cluster.
+const LEAVING_LIMIT: Duration = Duration::from_secs(5);
 /// A failure that comes sooner after the start is reported after this time, so that restarts do not spin.
 const SHORTEST_LIFE: Duration = Duration::from_secs(2);
 
@@ -51,12 +53,16 @@ fn run(supervisor: &mut Supervisor<'_>) -> Outcome<Infallible> {
         };
         start(supervisor, &launch, &position, &cluster)?;
         let keeper = RecordKeeper::new(&cluster, &supervisor.own.name, &launch, &position);
-        let reason = Running::new(supervisor, keeper)?.attend()?;
-        supervisor.note(&format!("{reason}; restarting it."));
+        let restart = Running::new(supervisor, keeper)?.attend()?;
+        supervisor.note(&format!("{}; restarting it.", restart.reason));
         supervisor.own.record.phase = Phase::NonPrimary;
         let _ = supervisor.publish_idle();
-        super::clear_for_shutdown(call, SHUTDOWN_LIMIT);
-        supervisor.terminate(SHUTDOWN_LIMIT)?;
+        let limit = match restart.keeps_data {
+            true => SHUTDOWN_LIMIT,
+            false => LEAVING_LIMIT,
+        };
+        super::clear_for_shutdown(call, limit);
+        supervisor.terminate(limit)?;
     }
 }
 
@@ -180,7 +186,7 @@ fn start(
             let repair = supervisor
                 .own
                 .needs_copy()
-                .then_some("it may differ from the other servers");
+                .then_some("it may differ from the other servers, or is far behind them");
             if let Some(reason) = repair.or(reason_for_transfer(cluster, &supervisor.own.name)) {
                 supervisor.announce_transfer(reason);
             }

@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant, SystemTime};
 
 use quorate_galera::{
-    Cluster, Diagnosis, Disk, Observation, Phase, Position, Role, Sample, Session,
+    Cluster, Diagnosis, Disk, Kind, Observation, Phase, Position, Role, Sample, Session,
 };
 use quorate_status::galera::roster::Load;
 
@@ -222,6 +222,9 @@ impl Observer {
     fn measure_files(&mut self) {
         if self.seen.phase.is_serving() {
             self.changed_at = Instant::now();
+            let measure = || files::fingerprint(&self.datadir).0;
+            let behind = self.seen.findings.lasted_ms(Kind::Behind);
+            self.seen.data_bytes = behind.map(|_| self.seen.data_bytes.unwrap_or_else(measure));
         } else if self.measured_at.elapsed() >= MEASURE_EVERY {
             let now = files::fingerprint(&self.datadir);
             self.measured_at = Instant::now();

@@ -78,9 +78,14 @@ impl OwnRecord {
         }
     }
 
-    /// `quorate database repair` or `quorate watch` has asked for a full state transfer, and the server has not served since.
+    /// A full state transfer was requested, and the server has not served since.
     pub fn needs_copy(&self) -> bool {
         sections::RECOPY.of(&self.roster.id).on(self.node()) == Some(self.record.term)
+    }
+
+    pub fn request_copy(&self) -> Outcome {
+        let request = sections::RECOPY.of(&self.roster.id);
+        self.send(&request.set(Some(&self.record.term))).map(drop)
     }
 
     /// Where a member listens.

@@ -21,6 +21,13 @@ const REPORT_EVERY: Duration = Duration::from_secs(5);
 /// How long after an attempt to make the server read-only the next one begins. A new sample has shown its effect by then.
 const READ_ONLY_EVERY: Duration = Duration::from_secs(3);
 
+/// Why a server is restarted.
+pub struct Restart {
+    pub reason: &'static str,
+    /// Otherwise it gets a full copy, and need not finish what it applies.
+    pub keeps_data: bool,
+}
+
 pub struct Running<'s, 'c> {
     supervisor: &'s mut Supervisor<'c>,
     observer: Observer,
@@ -66,8 +73,9 @@ impl<'s, 'c> Running<'s, 'c> {
         })
     }
 
-    /// Returns when the server must be restarted, with the reason.
-    pub fn attend(&mut self) -> Outcome<&'static str> {
+    /// Returns when the server must be restarted.
+    pub fn attend(&mut self) -> Outcome<Restart> {
+        let restart = |reason, keeps_data| Ok(Restart { reason, keeps_data });
         let transfer_timeout = self.supervisor.call.duration("transfer_timeout")?;
         loop {
             self.supervisor.wait()?;
@@ -82,25 +90,33 @@ impl<'s, 'c> Running<'s, 'c> {
                 Step::BecomePrimary => self.set_option("pc.bootstrap=YES"),
                 Step::MakeReadOnly => self.make_read_only(),
                 Step::CloseSessions(holders) => self.close_sessions(holders),
-                Step::Restart => return Ok("The server is outside the primary component"),
+                Step::Restart => {
+                    return restart("The server is outside the primary component", true);
+                }
                 Step::TakeOut => {
                     let reason = "it held the cluster in flow control without committing";
                     self.supervisor.announce(Notice::TakenOut, reason);
-                    return Ok("The server holds the cluster in flow control");
+                    return restart("The server holds the cluster in flow control", true);
                 }
                 Step::ReplaceFiles => {
                     self.supervisor
                         .announce(Notice::TakenOut, "its files were deleted");
-                    return Ok("The server's files were deleted");
+                    return restart("The server's files were deleted", true);
                 }
                 Step::ReplaceData => {
                     let reason = match self.observer.seen.is_inconsistent {
                         true => "it could not apply a transaction, which its error log names",
-                        false => "its definitions are not the writer's",
+                        false => "a schema change has had another result there than on the writer",
                     };
                     self.supervisor.announce(Notice::Diverged, reason);
-                    return Ok("The server's data differs from the others'");
+                    return restart("The server's data differs from the others'", false);
                 }
+                Step::RequestCopy if own.request_copy().is_ok() => {
+                    let reason = "it is further behind than a full copy takes";
+                    self.supervisor.announce(Notice::TakenOut, reason);
+                    return restart("The server is too far behind", false);
+                }
+                Step::RequestCopy => {}
                 Step::Fail(trouble) => return Err(Failure::error(trouble)),
             }
             (self.confirmer).poll(&self.control, &cluster, &mut self.observer.seen);

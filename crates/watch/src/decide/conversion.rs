@@ -6,8 +6,9 @@ use quorate_mariadb::engines::Table;
 
 /// A table that must be copied is left alone until its creator has had this long to add indexes, or to drop it again.
 const SETTLE_MS: u64 = 3_000;
-/// After a failure. `status` names the table meanwhile.
-const RETRY_MS: u64 = 60_000;
+/// The pause after a failure doubles between these. A client's schema change can be the cause, and `status` names the table meanwhile.
+const FIRST_PAUSE_MS: u64 = 250;
+const PAUSE_MS_MAX: u64 = 3_600_000;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Method {
@@ -20,6 +21,8 @@ pub enum Method {
 struct Pending {
     method: Method,
     due_ms: u64,
+    /// The pause after the next failure.
+    pause_ms: u64,
 }
 
 /// The tables that are still to be converted.
@@ -38,6 +41,7 @@ impl Conversions {
             let pending = self.0.entry(table).or_insert(Pending {
                 method: Method::Alter,
                 due_ms: now_ms,
+                pause_ms: FIRST_PAUSE_MS,
             });
             if may_differ && pending.method == Method::Alter {
                 pending.method = Method::Copy;
@@ -58,7 +62,8 @@ impl Conversions {
 
     pub fn failed(&mut self, now_ms: u64, table: &Table) {
         if let Some(pending) = self.0.get_mut(table) {
-            pending.due_ms = now_ms + RETRY_MS;
+            pending.due_ms = now_ms + pending.pause_ms;
+            pending.pause_ms = PAUSE_MS_MAX.min(2 * pending.pause_ms);
         }
     }
 }
@@ -80,9 +85,10 @@ mod tests {
         all.note(0, vec![table("t")], false);
         assert_eq!(all.due(0), Some((table("t"), Method::Alter)));
         all.failed(0, &table("t"));
-        all.note(1_000, vec![table("t")], false);
-        assert_eq!(all.due(RETRY_MS - 1), None);
-        assert!(all.due(RETRY_MS).is_some());
+        all.failed(250, &table("t"));
+        all.note(300, vec![table("t")], false);
+        assert_eq!(all.due(749), None);
+        assert!(all.due(750).is_some());
     }
 
     #[test]

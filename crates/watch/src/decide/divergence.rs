@@ -1,22 +1,52 @@
-//! When a server's data is replaced because its definitions differ from the writer's.
+//! When a server's data is replaced because a schema change has had another result there than on the writer.
 //!
-//! A schema change can have another result on the other servers than in the client's session, and Galera does not notice that. The
-//! writer has what the client was told, provided that it was already the writer when the servers last agreed.
+//! Galera does not notice that. The writer has what the client was told, provided that it was already the writer when the servers last
+//! agreed. The two reports are never from the same moment, so a difference counts only if neither side of it changes for some time.
+
+use std::collections::BTreeMap;
 
 use quorate_galera::contents::Contents;
 
 /// Longer than the time for which a report can be out of date.
 const LASTING_MS: u64 = 10_000;
 
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum Difference {
+    /// With the writer's checksums.
+    Definitions(BTreeMap<String, u64>),
+    /// In a table's sample.
+    Rows {
+        table: String,
+        own: u64,
+        theirs: u64,
+    },
+}
+
+/// `None` if the reports cannot be compared.
+fn differences(own: &Contents, theirs: &Contents) -> Option<Vec<Difference>> {
+    let (own_schemas, their_schemas) = (own.schemas.as_ref())
+        .zip(theirs.schemas.as_ref())
+        .filter(|_| own.version == theirs.version)?;
+    if own_schemas != their_schemas {
+        return Some(vec![Difference::Definitions(their_schemas.clone())]);
+    }
+    let differing = own.samples.iter().filter_map(|(table, &own)| {
+        let theirs = *theirs.samples.get(table)?;
+        let table = table.clone();
+        (own != theirs).then_some(Difference::Rows { table, own, theirs })
+    });
+    Some(differing.collect())
+}
+
 /// One server's memory.
 #[derive(Default)]
 pub struct Divergence {
     /// The writer's name and term when this server last agreed with it.
     agreed_under: Option<(String, u64)>,
-    /// The writer's report from which this server differs, and since when.
-    differing: Option<(Contents, u64)>,
-    /// The writer's report for which a copy was last requested.
-    copied: Option<Contents>,
+    /// Since when each difference has lasted.
+    differing_since_ms: BTreeMap<Difference, u64>,
+    /// The differences for which a copy was last requested. A second one would not help.
+    copied: Vec<Difference>,
 }
 
 impl Divergence {
@@ -35,32 +65,28 @@ impl Divergence {
     ) -> bool {
         let tenure = (writer.to_owned(), theirs.term);
         self.agreed_under.take_if(|agreed| *agreed != tenure);
-        let is_known =
-            own.schemas.is_some() && theirs.schemas.is_some() && own.version == theirs.version;
-        if is_known && own.schemas == theirs.schemas {
-            (self.agreed_under, self.copied) = (Some(tenure), None);
+        let before = std::mem::take(&mut self.differing_since_ms);
+        let Some(differences) = differences(own, theirs) else {
+            return false;
+        };
+        if differences.is_empty() {
+            (self.agreed_under, self.copied) = (Some(tenure), Vec::new());
         }
         // Nothing that only this server has may be lost.
         let is_writer_complete = theirs.unreadable.is_none()
             && theirs.tables >= own.tables
             && own.with_own_rows.is_none();
-        let is_same = |report: &Contents| report.schemas == theirs.schemas;
-        let applies = is_known
-            && own.schemas != theirs.schemas
-            && self.agreed_under.is_some()
-            && is_writer_complete
-            && !self.copied.as_ref().is_some_and(is_same);
-        self.differing
-            .take_if(|(report, _)| !applies || !is_same(report));
-        if !applies {
+        if self.agreed_under.is_none() || !is_writer_complete {
             return false;
         }
-        let (_, since_ms) = self
-            .differing
-            .get_or_insert_with(|| (theirs.clone(), now_ms));
-        let is_due = now_ms - *since_ms >= LASTING_MS;
+        for difference in differences.iter().filter(|it| !self.copied.contains(it)) {
+            let since_ms = before.get(difference).copied().unwrap_or(now_ms);
+            self.differing_since_ms.insert(difference.clone(), since_ms);
+        }
+        let is_due =
+            (self.differing_since_ms.values()).any(|since_ms| now_ms - since_ms >= LASTING_MS);
         if is_due {
-            self.copied = Some(theirs.clone());
+            self.copied = differences;
         }
         is_due
     }
@@ -95,6 +121,25 @@ mod tests {
     #[test]
     fn a_lasting_difference_gets_one_copy() {
         assert_eq!(requests(agreed_under("a"), &report(2, 5)), [11]);
+    }
+
+    #[test]
+    fn rows_differ_only_if_neither_sample_changes() {
+        let sampled = |sum| Contents {
+            samples: [("t".to_owned(), sum)].into(),
+            ..report(1, 5)
+        };
+        let requests = |own: fn(u64) -> u64, theirs: fn(u64) -> u64| {
+            let mut divergence = agreed_under("a");
+            Vec::from_iter((1..60).filter(|&second| {
+                let (own, theirs) = (sampled(own(second)), sampled(theirs(second)));
+                divergence.needs_copy(second * 1000, &own, "a", &theirs)
+            }))
+        };
+        assert_eq!(requests(|_| 1, |_| 2), [11]);
+        assert_eq!(requests(|_| 1, |_| 1), [0; 0]);
+        assert_eq!(requests(|second| second / 4, |_| 100), [0; 0]);
+        assert_eq!(requests(|_| 100, |second| second / 4), [0; 0]);
     }
 
     #[test]

@@ -25,13 +25,15 @@ const fn option(name: &'static str, value: &'static str) -> ServerOption {
 
 pub const APPLIERS: &str = "wsrep_slave_threads";
 
-pub const SERVER_OPTIONS: [ServerOption; 4] = [
+pub const SERVER_OPTIONS: [ServerOption; 5] = [
     // Parallel appliers can deadlock on a schema change and a row of a related table. The server then hangs.
     option(APPLIERS, "1"),
     // Only one server takes writes, so the servers need not take turns at ids.
     option("wsrep_auto_increment_control", "OFF"),
     // Refuses what would change one server only: rows of other engines than InnoDB, and rolling schema changes.
     option("wsrep_mode", "DISALLOW_LOCAL_GTID"),
+    // The thread of an INSERT DELAYED can block a schema change, and with it all writes. InnoDB does not use one.
+    option("max_delayed_threads", "0"),
     option("max_allowed_packet", "256M"),
 ];
 
