@@ -1,6 +1,6 @@
-//! A temporary index for a table that has none.
+//! A temporary index for a table without a key.
 //!
-//! A replica searches such a table from its beginning for each changed row, so one large `DELETE` would take hours to replay.
+//! A replica searches such a table for each changed row, at best by an index that may have few values, so one large `DELETE` would take hours to replay.
 
 use quorate_mariadb::statement::{literal, qualified, quoted};
 
@@ -12,7 +12,7 @@ const INDEX: &str = "quorate_replay";
 const COLUMNS_MAX: usize = 12;
 const PREFIX_CHARACTERS: usize = 48;
 
-/// An InnoDB table without an index.
+/// An InnoDB table without a unique key. It has no foreign key either, whose own index the server would replace with ours.
 pub struct Keyless {
     name: String,
     /// The parts of an index for it.
@@ -34,7 +34,7 @@ pub fn in_use(server: &mut Server) -> Result<Vec<Keyless>> {
              FROM information_schema.columns {own} AND is_generated = 'NEVER' AND IFNULL(character_maximum_length, 1) > 0 \
              AND data_type NOT RLIKE 'geometry|point|linestring|polygon|vector' AND column_type NOT LIKE '%COMPRESSED%' \
              AND EXISTS (SELECT 1 FROM information_schema.tables {own} AND engine = 'InnoDB') \
-             AND NOT EXISTS (SELECT 1 FROM information_schema.statistics {own}) ORDER BY ordinal_position LIMIT {COLUMNS_MAX}"
+             AND NOT EXISTS (SELECT 1 FROM information_schema.table_constraints {own} AND constraint_type <> 'CHECK') ORDER BY ordinal_position LIMIT {COLUMNS_MAX}"
         ))?;
         let columns = Vec::from_iter(columns.iter().map(|row| quoted(&row[0]) + &row[1]));
         let name = qualified(database, table);

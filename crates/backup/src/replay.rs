@@ -26,7 +26,7 @@ const PART_BYTES: u64 = 32 << 20;
 /// The errors for a statement that the server has logged garbled, and for a missing table (two), routine, trigger, sequence and view.
 const IGNORED_BY_GALERA: [&str; 7] = ["1064", "1051", "1146", "1305", "1360", "4091", "4092"];
 const PAUSE_MAX: Duration = Duration::from_millis(40);
-/// After one transaction has searched for rows for this long, its tables are checked for an index.
+/// After one transaction has searched for rows for this long, its tables are checked for a key.
 const SEARCH_PATIENCE: Duration = Duration::from_millis(500);
 const LIMIT: Duration = Duration::from_secs(3600);
 
@@ -39,7 +39,7 @@ struct Part {
     transactions: Vec<(u64, Gtid)>,
 }
 
-/// The replication thread was stopped, because it searched tables without an index.
+/// The replication thread was stopped, because it searched tables without a key.
 struct Interruption {
     /// Where that transaction begins and ends in the relay log.
     transaction: Range<u64>,

@@ -411,7 +411,36 @@ fn extract(archive: &Archive, base: &Base, directory: &Path, progress: Progress<
                 .arg(directory)
                 .stdin(expand.stdout()),
         )?;
-        extract.finish()?;
+        check_extraction(&extract.finish()?)?;
         expand.finish().map(drop)
     })
+}
+
+/// `mbstream` exits with 0 also if it has stopped at an error.
+fn check_extraction(log: &str) -> Result {
+    let Some(line) = log.lines().find(|line| line.contains("mbstream: ")) else {
+        return Ok(());
+    };
+    let message = format!("the base backup cannot be unpacked: {line}");
+    // `mariadb-backup` can send a file twice if a MyISAM table is renamed or created again meanwhile.
+    Err(match line.contains("(Errcode: 17 ") {
+        true => Error::damaged(message),
+        false => Error::failed(message),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_file_that_is_twice_in_a_base_backup_is_damage_and_a_full_disk_is_not() {
+        let kind = |cause| {
+            let log = format!("mbstream: Can't create/write to file './d/t.MYD' ({cause})");
+            check_extraction(&log).unwrap_err().kind
+        };
+        assert_eq!(kind(r#"Errcode: 17 "File exists""#), ErrorKind::Damaged);
+        assert_eq!(kind(r#"Errcode: 28 "No space left""#), ErrorKind::Failed);
+        assert!(check_extraction("").is_ok());
+    }
 }

@@ -153,7 +153,7 @@ fn every_point_is_restored_across_crashes_and_merged_logs() {
 
 /// With a search of the table for each row, the replay would take an hour.
 #[test]
-fn changes_to_many_rows_of_a_table_without_an_index_are_replayed() {
+fn changes_to_many_rows_of_a_table_without_a_key_are_replayed() {
     let Some(mut server) = server("keyless") else {
         return;
     };
@@ -163,7 +163,7 @@ fn changes_to_many_rows_of_a_table_without_an_index_are_replayed() {
         .sql(
             "USE d; CREATE TABLE log (n INT, note TEXT, place POINT, half INT AS (n DIV 2));
             INSERT INTO log (n, note) SELECT seq % 150000, MD5(seq % 150000) FROM seq_1_to_200000;
-            UPDATE log SET note = NULL WHERE n % 3 = 0; ALTER TABLE log MODIFY n LONGTEXT;
+            UPDATE log SET note = NULL WHERE n % 3 = 0; ALTER TABLE log MODIFY n LONGTEXT, ADD level INT, ADD INDEX (level);
             DELETE FROM log WHERE n % 2 = 0",
         )
         .unwrap();
