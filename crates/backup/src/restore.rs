@@ -432,6 +432,7 @@ fn check_extraction(log: &str) -> Result {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::ErrorKind;
 
     #[test]
     fn a_file_that_is_twice_in_a_base_backup_is_damage_and_a_full_disk_is_not() {

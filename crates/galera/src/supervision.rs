@@ -14,6 +14,8 @@ use crate::record::Phase;
 const MERGE_MS: u64 = 10_000;
 /// How long a server gets to return to a primary component that exists.
 const REJOIN_MS: u64 = 60_000;
+/// By then the other servers have reported a schema change.
+const REPORT_MS: u64 = 3_000;
 /// How long a server may leave queries unanswered.
 const SILENT_MS: u64 = 60_000;
 /// The same, if the other servers have already dropped it.
@@ -92,6 +94,8 @@ pub struct Observation {
     pub is_closed: bool,
     /// The other members have voted it out, because it could not apply a transaction.
     pub is_inconsistent: bool,
+    /// A serving server has reported definitions that have not changed for some seconds.
+    pub are_schemas_settled: bool,
     /// A full state transfer is requested for it.
     pub needs_copy: bool,
     /// The size of its files. It is measured only while the server is behind.
@@ -273,9 +277,13 @@ impl Cluster {
             Phase::Joining if server.idle_ms >= MERGE_MS && self.serving(name).next().is_none() => {
                 Step::Fail(Trouble::DonorLost)
             }
-            // It cannot return to the primary component.
+            // It cannot return to the primary component. A donor has hung when its transfer began during a series of schema changes.
             Phase::NonPrimary if server.is_inconsistent && self.serving(name).next().is_some() => {
-                Step::ReplaceData
+                let is_quiet = server.phase_ms >= REPORT_MS && server.are_schemas_settled;
+                match is_quiet || server.phase_ms >= REJOIN_MS {
+                    true => Step::ReplaceData,
+                    false => Step::Continue,
+                }
             }
             Phase::NonPrimary => self.step_outside(name, server),
             Phase::Synced | Phase::Donor => {

@@ -544,3 +544,21 @@ fn a_server_whose_schema_changes_have_deadlocked_is_killed() {
     let queue = [victim, waiting(8, "DROP TABLE u"), alter()];
     assert_eq!(step_with(30, &queue), Step::Continue);
 }
+
+#[test]
+fn a_server_that_was_voted_out_gets_its_copy_when_the_schema_changes_pause() {
+    let step = |phase_ms, are_schemas_settled| {
+        let server = Observation {
+            phase: Phase::NonPrimary,
+            phase_ms,
+            is_inconsistent: true,
+            are_schemas_settled,
+            ..Observation::default()
+        };
+        site().step("b", &server, LIMITS)
+    };
+    assert_eq!(step(1_000, true), Step::Continue);
+    assert_eq!(step(3_000, true), Step::ReplaceData);
+    assert_eq!(step(30_000, false), Step::Continue);
+    assert_eq!(step(60_000, false), Step::ReplaceData);
+}

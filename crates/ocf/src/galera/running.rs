@@ -147,6 +147,8 @@ impl<'s, 'c> Running<'s, 'c> {
             .find(|(node, _)| *node == own.name && cluster.writer.as_ref() == Some(node));
         let closed = closed.map(|(_, status)| status.as_str());
         (self.observer).observe(cluster, own.writer_resource(), &disk, closed);
+        self.observer.seen.are_schemas_settled =
+            self.observer.seen.is_inconsistent && own.are_schemas_settled();
         self.observer.seen.needs_copy = self.keeper.needs_copy(own.needs_copy());
         if let Some(filter) = &self.observer.socket_filter
             && self.socket_filter.as_ref() != Some(filter)
