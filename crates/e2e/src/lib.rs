@@ -26,6 +26,7 @@ pub mod releases;
 pub mod saved;
 pub mod scenario;
 mod soak;
+pub mod suite;
 mod wait;
 mod workstation;
 

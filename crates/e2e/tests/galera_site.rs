@@ -72,6 +72,7 @@ fn up_builds_a_database_site_that_survives_a_host_and_a_dropped_table() {
     // A restore discards rows on purpose.
     drop(judge);
     restores_a_dropped_table(&lab, &site);
+    crate::served::suite::sample(&lab);
 }
 
 fn a_client_connects_with_its_rendered_file(site: &Site<'_>) {

@@ -28,6 +28,7 @@ const FAILED_CHECKS: &str = "echo 'show stat -1 4 -1' | socat - /run/haproxy-adm
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 enum Part {
     Database,
+    Appliers,
     Connections,
     Queues,
     Planned,
@@ -72,6 +73,9 @@ impl Load {
         let runs = |part| self.only.is_none_or(|it| it == part);
         if runs(Part::Database) {
             self.database(&program).map_err(describe)?;
+        }
+        if runs(Part::Appliers) {
+            super::appliers::measure(&program, self.runs).map_err(describe)?;
         }
         if runs(Part::Connections) {
             connections(&program).map_err(describe)?;

@@ -1,5 +1,6 @@
 //! `cargo xtask bench failover`: how long the database is away, in numbers that can be compared.
 
+mod appliers;
 mod daemons;
 mod footprint;
 mod galera;

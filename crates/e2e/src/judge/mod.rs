@@ -106,7 +106,7 @@ impl<'l> Judge<'l> {
             (Client::Tokens, "keystone.admin"),
         ] {
             if !judge.workstation.secret(secret)?.is_empty() {
-                judge.add_client(client)?;
+                judge.add_client(&client)?;
             }
         }
         judge.wait_served(REPAIR_MAX)?;
@@ -118,9 +118,9 @@ impl<'l> Judge<'l> {
         Ok(judge)
     }
 
-    fn add_client(&mut self, client: Client) -> Result<(), LabError> {
+    fn add_client(&mut self, client: &Client) -> Result<(), LabError> {
         self.open_log(client.clone());
-        self.start_client(&client)
+        self.start_client(client)
     }
 
     fn open_log(&self, client: Client) {
@@ -154,7 +154,7 @@ impl<'l> Judge<'l> {
     /// If the site has Nova, adds a client of its API, its conductors and its schedulers.
     pub fn with_calls(mut self) -> Result<Self, LabError> {
         if !self.workstation.secret("keystone.nova")?.is_empty() {
-            self.add_client(Client::Nova)?;
+            self.add_client(&Client::Nova)?;
             self.wait_served(REPAIR_MAX)?;
             self.take_gaps();
         }

@@ -62,6 +62,7 @@ fn servers_apply_the_record_of_an_event_that_was_copied() {
 #[test]
 fn servers_that_differ_are_reported_and_repaired() {
     on_site(Services::Database, |scene| {
+        scene.use_original_defaults();
         scene.case("a rolling schema change", rolling_change);
         scene.case("a MyISAM table", myisam);
         scene.case("a dump of all databases", whole_dump);
@@ -168,6 +169,12 @@ impl Scene<'_> {
         let (mut both, galera) = (self.servers(), self.list("status", "galera"));
         both.sort_by_key(|it| galera[0]["writer"] != it.name());
         both
+    }
+
+    /// Gives the site the database settings of version 1.1.
+    pub(super) fn use_original_defaults(&self) {
+        self.edit("site.toml", "defaults = \"1.2\"", "defaults = \"1.1\"");
+        self.up(&["--yes"], 0, "The site is up");
     }
 
     pub(super) fn switch_over(&self) {

@@ -75,6 +75,7 @@ fn returning(scene: &Scene<'_>) {
 #[test]
 fn a_large_transaction_restarts_no_server() {
     on_site(Services::Database, |scene| {
+        scene.use_original_defaults();
         scene.case("a slow applier", |scene| {
             let [writer, other] = scene.roles();
             let before = other.process("mariadbd");

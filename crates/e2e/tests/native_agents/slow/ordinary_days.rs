@@ -187,7 +187,7 @@ fn a_migration_is_left_alone_and_a_lock_on_the_standby_is_not() {
     );
     let id = running(other, "DO SLEEP(600)");
     let mut writes = through_proxy(other, &format!("{INSERT};").repeat(100));
-    let report = until(writer, "flow control", has_problem("galera-flow-control"));
+    let report = until(writer, "the blocked applier", has_problem("galera-stalled"));
     until(writer, "the culprit's name", |it| {
         it.to_string().contains(&format!("session {id} "))
     });

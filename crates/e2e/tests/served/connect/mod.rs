@@ -76,7 +76,7 @@ fn applications_connect_with_their_settings_or_by_an_exception() {
         by_address(scene, drivers);
     });
     scene.case("status names a client without TLS", |scene| {
-        refusal_is_noted(scene, drivers)
+        refusal_is_noted(scene, drivers);
     });
     scene.case("a running site gets a name and both exceptions", |scene| {
         let later = format!(
