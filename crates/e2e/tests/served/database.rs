@@ -323,10 +323,10 @@ fn myisam(scene: &Scene<'_>) {
             .contains("legacy")
     });
     scene.repair(writer);
-    assert_eq!(
-        [sql(other, count), restored(other, "latest", count)],
-        ["3", "3"]
-    );
+    assert_eq!(sql(other, count), "3");
+    until("the archive has the rows", || {
+        restored(other, "latest", count) == "3"
+    });
 }
 
 fn whole_dump(scene: &Scene<'_>) {
