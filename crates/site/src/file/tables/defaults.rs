@@ -4,13 +4,24 @@ use serde::Deserialize;
 
 /// The values of `defaults`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(try_from = "toml::Value")]
 pub enum Defaults {
     /// MariaDB's own, apart from the sizes. A site file without the key has these.
-    #[serde(rename = "1.1")]
     Original,
     /// Applications behave as they do on one server.
-    #[serde(rename = "1.2")]
     LikeOneServer,
+}
+
+impl TryFrom<toml::Value> for Defaults {
+    type Error = &'static str;
+
+    fn try_from(value: toml::Value) -> Result<Self, Self::Error> {
+        match value.as_str() {
+            Some("1.1") => Ok(Self::Original),
+            Some("1.2") => Ok(Self::LikeOneServer),
+            _ => Err(r#"`defaults` must be "1.1" or "1.2", with the quotation marks"#),
+        }
+    }
 }
 
 /// A server option that [`Defaults::LikeOneServer`] sets, unless `[mariadb]` does.
