@@ -52,6 +52,7 @@ fn a_new_site_heals_when_a_statement_makes_its_servers_differ() {
                 (other.run(["mariadb", "-NBe", show]))
                     .is_ok_and(|text| text.trim() == sql(writer, show))
             });
+            scene.accept_lost_points();
         });
         scene.case("a server cannot apply a transaction", |scene| {
             let [_, other] = scene.roles();
@@ -75,17 +76,9 @@ fn a_new_site_heals_when_a_statement_makes_its_servers_differ() {
             until("the other server has the writer's value", || {
                 (other.run(["mariadb", "-NBe", query])).is_ok_and(|text| text.trim() == token)
             });
+            scene.accept_lost_points();
         });
         assert_eq!(scene.count_in_history("galera-diverged"), 3);
-        scene.case(
-            "the points that restore differently are reported",
-            |scene| {
-                let [writer, _] = scene.roles();
-                assert!(writer.shell("quorate database verify --restore").is_err());
-                scene.wait_for_problem("backup-lost", "quorate-backup-jobs");
-                writer.shell("quorate database acknowledge").unwrap();
-            },
-        );
         scene.prove_restore();
     });
 }
@@ -177,6 +170,16 @@ impl Scene<'_> {
             // The service of the jobs reads the result at the destination.
             std::thread::sleep(std::time::Duration::from_secs(8));
         });
+    }
+
+    /// A replay repeats the statement as the other server did, so the points up to the next base backup fail their test.
+    fn accept_lost_points(&self) {
+        let [writer, _] = self.roles();
+        until("a new base backup passes its test", || {
+            writer.shell("quorate database verify --restore").is_ok()
+        });
+        self.wait_for_problem("backup-lost", "quorate-backup-jobs");
+        writer.shell("quorate database acknowledge").unwrap();
     }
 
     fn on_both(&self, query: &str) -> [String; 2] {
