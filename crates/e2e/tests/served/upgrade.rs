@@ -34,7 +34,7 @@ fn a_site_of_version_1_0_hides_an_outage_and_is_upgraded_while_clients_are_serve
         "judge on version 1.0.0: {breaches:?}, {:.1?}",
         scene.judge.take_gaps()
     );
-    assert!(matches!(&breaches[..], [one] if one.starts_with("no tokens for")));
+    assert!(matches!(&breaches[..], [one] if one.starts_with("tokens: unserved for")));
 
     let servers = || [0, 1].map(|it| lab.hosts()[it].process("mariadbd"));
     let before = servers();
