@@ -355,7 +355,7 @@ impl Cluster {
         };
         let overdue_ms = (held_ms.min(findings.no_commit_ms)).checked_sub(limit_ms)?;
         // The writer gives up its role first.
-        if self.writer.as_deref() == Some(name) || !self.has_replacement(name) {
+        if !self.is_spare(name) {
             None
         } else if overdue_ms < CATCH_UP_MS {
             Some(Step::CloseSessions(findings.lock_holders.clone()))
@@ -364,9 +364,14 @@ impl Cluster {
         }
     }
 
+    /// Whether clients are served without this server: it is not the writer, and another one is fit.
+    fn is_spare(&self, name: &str) -> bool {
+        self.writer.as_deref() != Some(name) && self.has_replacement(name)
+    }
+
     /// The last server keeps running: its open files may be the only copy.
     fn replace_files(&self, name: &str, server: &Observation) -> Option<Step> {
-        let is_spare = self.writer.as_deref() != Some(name) && self.has_replacement(name);
+        let is_spare = self.is_spare(name);
         if is_spare && server.needs_copy {
             return Some(Step::ReplaceData);
         }
@@ -386,7 +391,7 @@ impl Cluster {
         let is_slow = findings.lasted_ms(Kind::Behind)? >= copy_ms
             && findings.no_commit_ms >= CATCH_UP_MS
             && findings.lasted_ms(Kind::SchemaChange).is_none();
-        let is_spare = self.writer.as_deref() != Some(name) && self.has_replacement(name);
+        let is_spare = self.is_spare(name);
         (limits.permits_lag && is_slow && is_spare && server.phase == Phase::Synced)
             .then_some(Step::RequestCopy)
     }
