@@ -106,13 +106,13 @@ impl<'s, 'c> Running<'s, 'c> {
                 Step::ReplaceData => {
                     let reason = match self.observer.seen.is_inconsistent {
                         true => "it could not apply a transaction, which its error log names",
-                        false => "a schema change has had another result there than on the writer",
+                        false => "a schema change gave a different result than on the writer",
                     };
                     self.supervisor.announce(Notice::Diverged, reason);
                     return restart("The server's data differs from the others'", false);
                 }
                 Step::RequestCopy if own.request_copy().is_ok() => {
-                    let reason = "it is further behind than a full copy takes";
+                    let reason = "it is so far behind that a full copy is probably faster";
                     self.supervisor.announce(Notice::TakenOut, reason);
                     return restart("The server is too far behind", false);
                 }
