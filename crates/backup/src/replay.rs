@@ -54,8 +54,8 @@ struct Replay<'a> {
     point: &'a Point,
     /// The copies of the accounts and settings that are still to come.
     states: &'a [u64],
-    /// The transactions that one of them supersedes, and that may therefore fail.
-    superseded: BTreeSet<u64>,
+    /// The transactions whose failure is ignored: one of those copies supersedes them, or Galera has ignored the same error.
+    may_fail: BTreeSet<u64>,
     /// The schema changes of the part that Galera has replicated. Their object may have existed only on the writer.
     replicated_changes: BTreeSet<u64>,
     progress: Progress<'a>,
@@ -94,7 +94,7 @@ pub fn run(
     let mut replay = Replay {
         archive,
         states: &point.states,
-        superseded: BTreeSet::new(),
+        may_fail: BTreeSet::new(),
         replicated_changes: BTreeSet::new(),
         scratch,
         point,
@@ -238,7 +238,7 @@ impl Replay<'_> {
             return Ok(());
         }
         if is_about_accounts && !self.states.is_empty() {
-            self.superseded.insert(transaction.gtid.number);
+            self.may_fail.insert(transaction.gtid.number);
         }
         if self.point.is_of_galera && transaction.is_ddl && !self.is_compound {
             self.replicated_changes.insert(transaction.gtid.number);
@@ -304,7 +304,7 @@ impl Replay<'_> {
         {
             let failed = error
                 .transaction
-                .filter(|it| self.superseded.remove(it))
+                .filter(|it| self.may_fail.remove(it))
                 .ok_or(error)?;
             next = part
                 .transactions
@@ -375,7 +375,7 @@ impl Replay<'_> {
                 if IGNORED_BY_GALERA.contains(&value("Last_SQL_Errno"))
                     && self.replicated_changes.contains(&number)
                 {
-                    self.superseded.insert(number);
+                    self.may_fail.insert(number);
                 }
                 // The rest is the statement, with its passwords.
                 let cause = value("Last_SQL_Error")

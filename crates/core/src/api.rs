@@ -2,6 +2,7 @@
 
 pub mod admin;
 pub mod batch;
+pub mod database;
 pub mod event;
 pub mod evidence;
 pub mod guard;

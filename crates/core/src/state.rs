@@ -385,6 +385,12 @@ pub struct NodeStatus {
     /// What its agents and jobs have published. Since protocol version 3.
     #[n(36)]
     pub sections: Option<Box<sections::Sections>>,
+    /// What it has found in its database server since it joined. Since protocol version 4.
+    #[n(37)]
+    pub database: Option<Box<crate::api::database::DatabaseFindings>>,
+    /// The logins that it has seen refused since it joined. Since protocol version 4.
+    #[n(38)]
+    pub logins_without_tls: Option<Vec<crate::api::database::LoginWithoutTls>>,
 }
 
 impl NodeStatus {
@@ -667,7 +673,7 @@ impl ClusterState {
         bytes
     }
 
-    /// Encodes it for a reader that stores nothing. Version 3 only appends fields, which a reader of version 2 skips. Such readers
+    /// Encodes it for a reader that stores nothing. Versions 3 and 4 only append fields, which a reader of version 2 skips. Such readers
     /// outlive an upgrade: a Galera supervisor keeps its program until its server restarts.
     #[must_use]
     pub fn encode_for_clients(&self) -> Vec<u8> {
@@ -680,8 +686,8 @@ impl ClusterState {
                 .for_each(NodeStatus::copy_sections_to_attributes);
         }
         let mut bytes = Self::encode(&state);
-        if self.level == Level::THIRD {
-            bytes[0] -= 1;
+        if (Level::THIRD..=Level::FOURTH).contains(&self.level) {
+            bytes[0] = 2;
         }
         bytes
     }

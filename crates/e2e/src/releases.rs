@@ -29,11 +29,16 @@ impl Release {
         commit: "aeb8d0ee",
         level: 2,
     };
+    /// Version 1.1.0.
+    pub const FOURTH: Self = Self {
+        commit: "e45af8aa",
+        level: 3,
+    };
 
     /// The release whose [`Self::program`] this is.
     #[must_use]
     pub fn of(program: &Path) -> Option<Self> {
-        [Self::FIRST, Self::SECOND, Self::THIRD]
+        [Self::FIRST, Self::SECOND, Self::THIRD, Self::FOURTH]
             .into_iter()
             .find(|it| program.iter().any(|part| part == it.commit))
     }

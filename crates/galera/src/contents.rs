@@ -8,7 +8,7 @@ use crate::Problem;
 
 const NAMED_MAX: usize = 5;
 
-/// One server's report. It is JSON: add fields only with a default, and rename nothing.
+/// One server's report. It is the JSON of protocol version 3: rename nothing. The skipped fields are replicated as typed data.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Contents {
@@ -21,7 +21,7 @@ pub struct Contents {
     /// The same for the definitions, by database.
     pub schemas: Option<BTreeMap<String, u64>>,
     /// A checksum of the first rows of each table whose definition has changed lately.
-    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    #[serde(skip)]
     pub samples: BTreeMap<String, u64>,
     /// How many tables it could open when the checksums were last made.
     pub tables: usize,
@@ -36,6 +36,7 @@ pub struct Contents {
     /// Events that the writer does not run, because it is not known whether they are enabled.
     pub idle_events: Option<String>,
     /// Definers that do not exist, each with what fails without it.
+    #[serde(skip)]
     pub missing_definers: Option<String>,
     /// How many minutes of recent writes its gcache holds.
     pub gcache_minutes: Option<u64>,

@@ -6,10 +6,11 @@
 use std::fmt::Write as _;
 use std::net::IpAddr;
 
+use quorate_core::api::database::LoginWithoutTls;
 use quorate_core::state::ClusterState;
 use serde::{Deserialize, Serialize};
 
-use crate::{sections, when};
+use crate::when;
 
 /// For how long a refusal is shown.
 const SHOWN_MS: i64 = 180_000;
@@ -40,6 +41,16 @@ impl RefusedLogin {
             at_ms,
         }
     }
+
+    /// The form in which the cluster stores it.
+    #[must_use]
+    pub fn stored(&self) -> LoginWithoutTls {
+        LoginWithoutTls {
+            account: self.account.clone(),
+            address: self.address,
+            at_ms: self.at_ms,
+        }
+    }
 }
 
 /// The last few clients that were refused recently, each once, and the latest first.
@@ -59,9 +70,9 @@ pub fn recent(mut all: Vec<RefusedLogin>, now_ms: i64) -> Vec<RefusedLogin> {
 
 /// Those of all hosts, because the virtual address may have moved.
 pub(crate) fn all(state: &ClusterState, now_ms: i64) -> Vec<RefusedLogin> {
-    let reports = state.nodes.values();
-    let reports = reports.filter_map(|node| sections::REFUSED_LOGINS.on(node));
-    recent(reports.flatten().collect(), now_ms)
+    let stored = (state.nodes.values()).flat_map(|node| node.logins_without_tls.iter().flatten());
+    let logins = stored.map(|login| RefusedLogin::new(&login.account, login.address, login.at_ms));
+    recent(logins.collect(), now_ms)
 }
 
 /// The lines of `status`. Only a site with Galera can make exceptions.

@@ -38,9 +38,6 @@ pub const CREDENTIALS: Section<crate::credentials::Report> = Section::json(Topic
 /// See [`Topic::GaleraContents`].
 pub const CONTENTS: Section<quorate_galera::contents::Contents> =
     Section::json(Topic::GaleraContents);
-/// The logins that a host has seen refused. They are the section of [`Topic::GaleraContents`] that names no resource.
-pub const REFUSED_LOGINS: Section<Vec<crate::logins::RefusedLogin>> =
-    Section::json(Topic::GaleraContents);
 /// See [`Topic::GaleraRecopy`]. The value is the server's term.
 pub const RECOPY: Section<u64> = Section::json(Topic::GaleraRecopy);
 /// See [`Topic::BackupMemory`].

@@ -96,14 +96,21 @@ pub fn ask(board: &Board, request: &Request) -> std::result::Result<(), String> 
     ask().map(drop).map_err(|error| error.reason)
 }
 
+/// Stores a record, if the cluster can be reached and its protocol version has such records.
+pub fn record(board: &Board, view: &View, record: Record) {
+    if view.state.level >= record.level() {
+        let _ = ask(board, &Request::record(view.name(), record));
+    }
+}
+
 /// Writes to the log, and to the history if the cluster can be reached.
 pub fn announce(board: &Board, event: Event, text: impl Fn(&str) -> String) {
     eprintln!("{}: {}", event.code(), text("this host"));
     if let Some(view) = board.view() {
-        let record = Record::Event {
+        let event = Record::Event {
             code: event.code().to_owned(),
             text: text(&view.local.name),
         };
-        let _ = ask(board, &Request::record(view.name(), record));
+        record(board, &view, event);
     }
 }

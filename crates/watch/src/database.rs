@@ -6,6 +6,8 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use quorate_client::switchover::cluster_of;
+use quorate_core::api::database::DatabaseFindings;
+use quorate_core::api::service::Record;
 use quorate_core::base::level::Level;
 use quorate_galera::contents::{Contents, some_of};
 use quorate_galera::{Cluster, Role};
@@ -140,6 +142,23 @@ impl Keeper {
         if !is_current || done.is_err() {
             self.withdraw();
         }
+        self.publish(&view, &roster);
+        if self.own.keeps_servers_equal && view.state.level >= Level::THIRD {
+            self.request_copy_if_diverged(&view, &roster, &cluster);
+        }
+        done
+    }
+
+    fn publish(&self, view: &cluster::View, roster: &Roster) {
+        let findings = DatabaseFindings {
+            resource: roster.id.clone(),
+            term: self.contents.term,
+            samples: self.contents.samples.clone(),
+            missing_definers: self.contents.missing_definers.clone(),
+        };
+        if view.own().and_then(|own| own.database.as_deref()) != Some(&findings) {
+            cluster::record(self.board, view, Record::Database(findings));
+        }
         let update = sections::CONTENTS.of(&roster.id).set(Some(&self.contents));
         if view.state.level >= Level::THIRD && !update.is_on(view.own()) {
             let _ = cluster::ask(
@@ -147,10 +166,6 @@ impl Keeper {
                 &update.request(&view.local.name, view.state.level),
             );
         }
-        if self.own.keeps_servers_equal && view.state.level >= Level::THIRD {
-            self.request_copy_if_diverged(&view, &roster, &cluster);
-        }
-        done
     }
 
     /// Whether the server has applied what it had received in the previous round.

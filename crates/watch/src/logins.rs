@@ -4,14 +4,13 @@ use std::io::ErrorKind;
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
-use quorate_core::base::level::Level;
+use quorate_core::api::service::Record;
 use quorate_mariadb::Database;
 use quorate_node::clock;
 use quorate_probe::haproxy::{self, TLS_REFUSAL};
 use quorate_probe::logins::Listener;
 use quorate_probe::settings::{self, Request};
 use quorate_status::logins::{RefusedLogin, recent};
-use quorate_status::sections::REFUSED_LOGINS;
 
 use crate::board::Board;
 use crate::cluster;
@@ -121,11 +120,11 @@ impl Refusals {
         let Some(view) = self.board.view().filter(|_| is_due) else {
             return;
         };
-        let update = REFUSED_LOGINS.set(Some(&self.refused).filter(|all| !all.is_empty()));
-        if view.local.has_quorum && view.state.level >= Level::THIRD && !update.is_on(view.own()) {
+        let logins = Vec::from_iter(self.refused.iter().map(RefusedLogin::stored));
+        let stored = view.own().and_then(|own| own.logins_without_tls.as_deref());
+        if view.local.has_quorum && stored.unwrap_or_default() != logins {
             self.published = Some(Instant::now());
-            let request = update.request(&view.local.name, view.state.level);
-            let _ = cluster::ask(self.board, &request);
+            cluster::record(self.board, &view, Record::LoginsWithoutTls(logins));
         }
     }
 }

@@ -2,7 +2,9 @@
 
 use minicbor::{Decode, Encode};
 
+use crate::api::database::{DatabaseFindings, LoginWithoutTls};
 use crate::api::section::SectionKey;
+use crate::base::level::Level;
 
 /// Something for the cluster to remember. No record changes a decision of the cluster.
 #[derive(Debug, Clone, PartialEq, Encode, Decode)]
@@ -36,6 +38,12 @@ pub enum Record {
     /// Replaces the record of what `quorate up` has applied, which is JSON.
     #[n(4)]
     Site(#[n(0)] String),
+    /// Replaces the host's previous findings. Since protocol version 4.
+    #[n(5)]
+    Database(#[n(0)] DatabaseFindings),
+    /// Replaces the host's list of recent refusals. Since protocol version 4.
+    #[n(6)]
+    LoginsWithoutTls(#[n(0)] Vec<LoginWithoutTls>),
 }
 
 /// What one host's probes have found. Its times are Unix milliseconds on that host's clock.
@@ -358,7 +366,23 @@ impl Record {
     /// Whether the time of its arrival is stored.
     #[must_use]
     pub fn needs_leaders_clock(&self) -> bool {
-        !matches!(self, Self::Section { .. } | Self::Site(_))
+        matches!(
+            self,
+            Self::Report(_) | Self::Event { .. } | Self::Incident(_)
+        )
+    }
+
+    /// The first protocol version that has it.
+    #[must_use]
+    pub fn level(&self) -> Level {
+        match self {
+            Self::Report(_)
+            | Self::Event { .. }
+            | Self::Incident(_)
+            | Self::Section { .. }
+            | Self::Site(_) => Level::THIRD,
+            Self::Database(_) | Self::LoginsWithoutTls(_) => Level::FOURTH,
+        }
     }
 }
 

@@ -25,8 +25,10 @@ impl Level {
     pub const SECOND: Self = Self(2);
     /// The hosts' reports on services, measured outages, events and closed incidents.
     pub const THIRD: Self = Self(3);
+    /// The hosts' findings in their database servers, and the logins that were refused for lack of TLS.
+    pub const FOURTH: Self = Self(4);
     /// What the shipped version speaks.
-    const SHIPPED: Self = Self::THIRD;
+    const SHIPPED: Self = Self::FOURTH;
     /// The next version, as tests of upgrades have it: every entry, every message between managers and every record on the disk
     /// has another form, the engine's frames and the links' greeting have more in them, links have another framing, and the state
     /// counts entries of that level. No shipped program speaks it.

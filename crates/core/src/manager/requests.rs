@@ -30,7 +30,6 @@ use crate::base::bounds::TEXT_BYTES_MAX;
 use crate::base::bounds::push_bounded;
 use crate::base::cbor;
 use crate::base::ids::{ClientId, LogIndex, Millis, NodeName, Session};
-use crate::base::level::Level;
 use crate::manager::outbox::{Outbox, Purpose};
 use crate::manager::world::World;
 use crate::state::apply::add_score;
@@ -233,13 +232,11 @@ impl Requests {
             self.leaves.insert(id);
         }
         // Before it is passed on: an older leader could not decode it.
-        if matches!(request, Request::Record { .. }) && world.state.level < Level::THIRD {
-            out.answer(
-                id,
-                Refusal::VersionUnsupported {
-                    wanted: Level::THIRD,
-                },
-            );
+        if let Request::Record { record, .. } = &request
+            && world.state.level < record.level()
+        {
+            let wanted = record.level();
+            out.answer(id, Refusal::VersionUnsupported { wanted });
             return Wanted::Nothing;
         }
         let is_for_leader = matches!(

@@ -100,6 +100,11 @@ impl NodeStatus {
         (self.presence == Presence::Online && received.boot == self.incarnation.boot)
             .then_some(received)
     }
+
+    /// Drops what only protocol version 4 can store. All of it also expires when the node leaves or is fenced.
+    pub(super) fn forget_database(&mut self) {
+        (self.database, self.logins_without_tls) = (None, None);
+    }
 }
 
 /// The reports that count at a time on the leader's clock.
@@ -148,6 +153,16 @@ pub fn apply(state: &mut ClusterState, node: &NodeName, record: Record, wall_ms:
         Record::Section { key, value } => {
             if let Some(status) = state.nodes.get_mut(node) {
                 status.set_section(key, value);
+            }
+        }
+        Record::Database(findings) => {
+            if let Some(status) = state.nodes.get_mut(node) {
+                status.database = Some(Box::new(findings));
+            }
+        }
+        Record::LoginsWithoutTls(logins) => {
+            if let Some(status) = state.nodes.get_mut(node) {
+                status.logins_without_tls = Some(logins).filter(|all| !all.is_empty());
             }
         }
         Record::Site(text) => state.services.get_or_insert_default().site = Some(text),
@@ -379,6 +394,35 @@ mod tests {
         assert_eq!(outages(&state), []);
         assert_eq!(availability(&state).unmeasured, [(90, 5000)]);
         assert_eq!(current(&state, 5000).count(), 1);
+    }
+
+    #[test]
+    fn lowering_the_level_to_3_leaves_nothing_of_version_4() {
+        let mut state = served();
+        let at_third = state.encode();
+        state.level = Level::FOURTH;
+        let login = crate::api::database::LoginWithoutTls {
+            account: "web".into(),
+            address: [10, 0, 5, 7].into(),
+            at_ms: 1,
+        };
+        for record in [
+            Record::Database(crate::api::database::DatabaseFindings::default()),
+            Record::LoginsWithoutTls(vec![login]),
+        ] {
+            assert_eq!(record.level(), Level::FOURTH);
+            apply(&mut state, &"a".into(), record, 0);
+        }
+        let stored = ClusterState::decode(&state.encode()).unwrap();
+        assert_eq!(stored.nodes, state.nodes);
+        assert!(stored.nodes["a"].database.is_some());
+        assert!(ClusterState::decode_at(Level::THIRD, &state.encode()).is_err());
+        for reader in [Level::SECOND, Level::THIRD] {
+            assert!(ClusterState::decode_at(reader, &state.encode_for_clients()).is_ok());
+        }
+        let applied = state.applied;
+        crate::state::apply::apply_members(&mut state, applied, &[], Level::THIRD);
+        assert_eq!(state.encode(), at_third);
     }
 
     #[test]

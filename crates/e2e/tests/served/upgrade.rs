@@ -49,7 +49,7 @@ fn a_site_of_version_1_0_hides_an_outage_and_is_upgraded_while_clients_are_serve
             });
         }
         until("the level has risen", || {
-            scene.quorate("version").contains("protocol version 3")
+            scene.quorate("version").contains("protocol version 4")
         });
     });
     let site = Site::open(&lab, &program).unwrap();

@@ -41,7 +41,7 @@ pub enum Hello {
 
 /// The oldest framing that a node of this level speaks: members are upgraded one after the other.
 fn oldest_of(speaks: Level) -> u32 {
-    match speaks <= Level::THIRD {
+    match speaks <= Level::FOURTH {
         // All released versions have the same framing.
         true => Level::FIRST.0,
         false => speaks.0 - 1,

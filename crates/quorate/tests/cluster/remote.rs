@@ -41,7 +41,7 @@ fn a_remote_member_runs_what_it_is_told_to_and_never_votes() {
             "{n2}"
         );
     }
-    assert!(voter.good(&["version"]).contains("uses protocol version 3"));
+    assert!(voter.good(&["version"]).contains("uses protocol version 4"));
     // One voter of one: its restart needs nobody, and the remote member alone is nothing.
     voter.kill();
     remote.until("no quorum", |s| s["has_quorum"] == false);

@@ -77,7 +77,7 @@ fn a_store_of_the_first_release_is_upgraded_and_can_be_taken_back() {
     let Some(mut node) = upgraded(root.path()) else {
         return;
     };
-    wait_for_level(&node, 3);
+    wait_for_level(&node, 4);
     assert_nothing_is_lost(&node);
 
     node.good(&["version", "--hold", "1"]);
@@ -88,7 +88,7 @@ fn a_store_of_the_first_release_is_upgraded_and_can_be_taken_back() {
     assert_nothing_is_lost(&node);
 
     node.good(&["version", "--release"]);
-    wait_for_level(&node, 3);
+    wait_for_level(&node, 4);
     node.good(&["clear", "d2"]);
     node.until("d2 started", |s| where_is(s, "d2").is_some());
     node.good(&["stop", "d2", "--yes"]);

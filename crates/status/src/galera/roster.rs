@@ -233,9 +233,15 @@ impl Roster {
             .filter(|it| cluster.has_quorum && it.is_serving());
         serving
             .filter_map(|it| {
-                let contents = sections::CONTENTS
-                    .of(&self.id)
-                    .on(state.nodes.get(it.name.as_str()))?;
+                let node = state.nodes.get(it.name.as_str())?;
+                let mut contents = sections::CONTENTS.of(&self.id).on(node)?;
+                if let Some(found) = &node.database
+                    && found.resource == self.id
+                    && found.term == contents.term
+                {
+                    contents.samples.clone_from(&found.samples);
+                    (contents.missing_definers).clone_from(&found.missing_definers);
+                }
                 (contents.term == it.record.term).then_some((it.name.as_str(), contents))
             })
             .collect()

@@ -125,6 +125,9 @@ pub fn apply_members(
     if level < Level::THIRD {
         crate::state::services::end(state);
     }
+    if level < Level::FOURTH {
+        (state.nodes.values_mut()).for_each(NodeStatus::forget_database);
+    }
     if level < Level::REHEARSED {
         // What the lower level cannot say is dropped, on every node at the same entry.
         state.rehearsed = 0;

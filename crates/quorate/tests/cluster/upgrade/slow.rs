@@ -149,6 +149,11 @@ fn a_running_cluster_of_version_1_0_is_upgraded_and_taken_back_without_a_restart
     upgrade_and_take_back(Release::THIRD);
 }
 
+#[test]
+fn a_running_cluster_of_version_1_1_is_upgraded_and_taken_back_without_a_restart() {
+    upgrade_and_take_back(Release::FOURTH);
+}
+
 fn upgrade_and_take_back(release: Release) {
     let root = tempfile::tempdir().unwrap();
     let root = root.path();
@@ -174,7 +179,7 @@ fn upgrade_and_take_back(release: Release) {
 
     current.clone_into(&mut nodes[4].program);
     nodes[4].start();
-    wait_for_level(&nodes[0], 3);
+    wait_for_level(&nodes[0], 4);
     nodes[0].until("its resource on n5", |s| {
         state_of(s, "n5") == "online" && where_is(s, "stranded").as_deref() == Some("n5")
     });
