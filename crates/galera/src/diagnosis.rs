@@ -8,7 +8,7 @@ use std::ops::Range;
 
 use crate::backlog::{Backlog, Reading};
 use crate::health::{Inspection, Kind, Symptom};
-use crate::session::{Session, is_deadlocked, lock_holders, switchover_obstacle};
+use crate::session::{Session, blocked_backup, is_deadlocked, lock_holders, switchover_obstacle};
 
 /// Shorter pauses are normal, and are not reported.
 const NOTICE_MS: u64 = 2_000;
@@ -134,6 +134,8 @@ pub struct Findings {
     pub no_commit_ms: u64,
     /// For how long its samples have shown two schema changes that wait for each other.
     pub deadlocked_ms: u64,
+    /// The session of a backup that has kept this writer paused for some time, while it waits for a client's lock.
+    pub blocked_backup: Option<u64>,
     /// It has changed rows in the last seconds.
     pub is_applying: bool,
     /// The answer to the last inspection.
@@ -172,6 +174,8 @@ pub struct Diagnosis {
     lost_since_ms: Option<u64>,
     /// From the first to the last of the consecutive samples with a deadlock.
     deadlocked_ms: Option<Range<u64>>,
+    /// The session of a backup that is blocked, and the times of the consecutive samples that show it.
+    blocked_backup: Option<(u64, Range<u64>)>,
     inspection: Option<Inspection>,
     lock_holders: Vec<(u64, String)>,
     backlog: Backlog,
@@ -202,6 +206,11 @@ impl Diagnosis {
         self.note_backlog(now_ms, sample);
         let since_ms = (self.deadlocked_ms.take()).map_or(now_ms, |times| times.start);
         self.deadlocked_ms = (commits == 0 && is_deadlocked(sessions)).then_some(since_ms..now_ms);
+        let backup =
+            blocked_backup(sessions).filter(|_| commits == 0 && sample.role == Role::Writer);
+        let earlier = (self.blocked_backup.take()).filter(|(session, _)| Some(*session) == backup);
+        let since_ms = earlier.map_or(now_ms, |(_, times)| times.start);
+        self.blocked_backup = backup.map(|session| (session, since_ms..now_ms));
         let holders = lock_holders(sessions, self.is_applying(now_ms));
         self.lock_holders = Vec::from_iter(holders.iter().map(|it| (it.id, it.to_string())));
         if let Some(id) = sample.inspection.clone() {
@@ -329,6 +338,9 @@ impl Diagnosis {
             symptoms,
             no_commit_ms,
             deadlocked_ms: (self.deadlocked_ms.as_ref()).map_or(0, |times| times.end - times.start),
+            blocked_backup: (self.blocked_backup.as_ref())
+                .filter(|(_, times)| times.end - times.start >= NOTICE_MS)
+                .map(|(session, _)| *session),
             is_applying: self.is_applying(now_ms),
             inspection: self.inspection.clone(),
             lock_holders: self.lock_holders.clone(),

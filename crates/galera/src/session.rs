@@ -141,6 +141,22 @@ pub(crate) fn is_deadlocked(sessions: &[Session]) -> bool {
         && !sessions.iter().any(Session::changes_schema)
 }
 
+/// The backup that waits to block schema changes, unless it waits for one that Galera has ordered, which ends by itself.
+///
+/// `BACKUP STAGE` first pauses Galera, and then waits for its lock. `CREATE TABLE … SELECT` holds that lock until it commits, which it
+/// cannot do during the pause. Only the end of the backup's session ends the pause; the end of its statement does not.
+pub(crate) fn blocked_backup(sessions: &[Session]) -> Option<u64> {
+    let contains = |session: &Session, word| session.statement.to_ascii_uppercase().contains(word);
+    let is_ordered = |session: &Session| {
+        let copies_rows = session.starts_with(&["CREATE"]) && contains(session, "SELECT");
+        session.changes_schema() && session.state != "Commit" && !copies_rows
+    };
+    let backup = sessions.iter().find(|session| {
+        session.starts_with(&["BACKUP"]) && contains(session, "BLOCK_") && session.is_waiting()
+    })?;
+    (!sessions.iter().any(is_ordered)).then_some(backup.id)
+}
+
 /// The clients that others may be waiting for, the oldest first: those with an explicit lock, or else those with any.
 /// While the server applies rows, it does not wait for an ordinary query.
 pub(crate) fn lock_holders(sessions: &[Session], is_applying: bool) -> Vec<&Session> {

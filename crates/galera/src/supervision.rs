@@ -14,8 +14,6 @@ use crate::record::Phase;
 const MERGE_MS: u64 = 10_000;
 /// How long a server gets to return to a primary component that exists.
 const REJOIN_MS: u64 = 60_000;
-/// By then the other servers have reported a schema change.
-const REPORT_MS: u64 = 3_000;
 /// How long a server may leave queries unanswered.
 const SILENT_MS: u64 = 60_000;
 /// The same, if the other servers have already dropped it.
@@ -94,8 +92,6 @@ pub struct Observation {
     pub is_closed: bool,
     /// The other members have voted it out, because it could not apply a transaction.
     pub is_inconsistent: bool,
-    /// A serving server has reported definitions that have not changed for some seconds.
-    pub are_schemas_settled: bool,
     /// A full state transfer is requested for it.
     pub needs_copy: bool,
     /// The size of its files. It is measured only while the server is behind.
@@ -127,6 +123,8 @@ pub enum Step {
     MakeReadOnly,
     /// Close these sessions, each given with its description. Their locks hold the cluster in flow control.
     CloseSessions(Vec<(u64, String)>),
+    /// Close the session of a backup that has paused the writer, and waits for a client that may need the writer to continue.
+    EndBackup(u64),
     /// Shut it down, because it holds the cluster in flow control. It then joins again.
     TakeOut,
     /// Shut it down, because it works on deleted files. It then joins again.
@@ -268,6 +266,9 @@ impl Cluster {
         if let Some(step) = self.step_when_stuck(name, server, limits) {
             return step;
         }
+        if let Some(session) = server.findings.blocked_backup {
+            return Step::EndBackup(session);
+        }
         match server.phase {
             Phase::Joining | Phase::Bootstrapping if server.idle_ms >= limits.transfer_ms => {
                 Step::Fail(Trouble::TransferStalled)
@@ -277,13 +278,9 @@ impl Cluster {
             Phase::Joining if server.idle_ms >= MERGE_MS && self.serving(name).next().is_none() => {
                 Step::Fail(Trouble::DonorLost)
             }
-            // It cannot return to the primary component. A donor has hung when its transfer began during a series of schema changes.
+            // It cannot return to the primary component.
             Phase::NonPrimary if server.is_inconsistent && self.serving(name).next().is_some() => {
-                let is_quiet = server.phase_ms >= REPORT_MS && server.are_schemas_settled;
-                match is_quiet || server.phase_ms >= REJOIN_MS {
-                    true => Step::ReplaceData,
-                    false => Step::Continue,
-                }
+                Step::ReplaceData
             }
             Phase::NonPrimary => self.step_outside(name, server),
             Phase::Synced | Phase::Donor => {

@@ -124,6 +124,20 @@ impl Scene<'_> {
         eprintln!("{}", self.quorate("status | sed '/^Cluster/,$d'"));
     }
 
+    /// Tests a restore, and waits until `status` has the result, which the service of the jobs reads at the destination.
+    fn test_restore(&self) -> Result<String, quorate_lab::LabError> {
+        let reported = || {
+            let status: Value = serde_json::from_str(&self.quorate("--json status")).unwrap();
+            status["backups"]["last_test"].clone()
+        };
+        let before = reported();
+        let result = self.roles()[1].shell("quorate database verify --restore >&2");
+        until("status has the test's result", || {
+            reported() != before || result.is_err() && !self.list("status", "blocked").is_empty()
+        });
+        result
+    }
+
     fn count_in_history(&self, code: &str) -> usize {
         self.list("history -n 500", "incidents")
             .iter()

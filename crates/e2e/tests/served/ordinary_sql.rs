@@ -84,7 +84,7 @@ fn a_new_site_heals_when_a_statement_makes_its_servers_differ() {
 }
 
 #[test]
-fn a_deadlock_of_two_schema_changes_ends_by_itself() {
+fn the_deadlocks_of_schema_changes_end_by_themselves() {
     on_site(Services::Database, |scene| {
         scene.case("a view is created on a table that is altered", |scene| {
             scene.application("CREATE TABLE wide (n INT PRIMARY KEY); INSERT INTO wide SELECT seq FROM seq_1_to_200000");
@@ -98,6 +98,10 @@ fn a_deadlock_of_two_schema_changes_ends_by_itself() {
             let history = || scene.quorate("history");
             until("the history names it", || history().contains("deadlocked"));
         });
+        scene.case(
+            "tables are copied during a backup of the writer",
+            copy_during_backup,
+        );
         scene.prove_restore();
     });
 }
@@ -165,10 +169,7 @@ impl Scene<'_> {
     /// A restore must equal the live data, and `status` must be healthy afterwards.
     fn prove_restore(&self) {
         self.case("the restore test", |scene| {
-            let verify = "quorate database verify --restore >&2";
-            scene.roles()[0].shell(verify).unwrap();
-            // The service of the jobs reads the result at the destination.
-            std::thread::sleep(std::time::Duration::from_secs(8));
+            scene.test_restore().unwrap();
         });
     }
 
@@ -258,6 +259,27 @@ fn other_engines(scene: &Scene<'_>) {
     let rolling = scene.try_application("SET wsrep_osu_method = RSU; ALTER TABLE report ADD m INT");
     assert!(rolling.is_err_and(|error| error.to_string().contains("ERROR 4165")));
     assert!(scene.count_in_history("table-converted") > 0);
+}
+
+/// The backup must reach its last stage during a copy that has begun after its first one, so both are repeated.
+fn copy_during_backup(scene: &Scene<'_>) {
+    const COPY: &str = "DROP TABLE IF EXISTS copied; \
+        CREATE TABLE copied (PRIMARY KEY (seq)) SELECT seq FROM seq_1_to_2 WHERE SLEEP(1) = 0";
+    let ([writer, _], is_done) = (scene.roles(), AtomicBool::new(false));
+    let site = Site::open(scene.lab, &common::program().unwrap()).unwrap();
+    let failure = std::thread::scope(|scope| {
+        scope.spawn(|| {
+            while !is_done.load(Ordering::Relaxed) {
+                site.sql(COPY).unwrap();
+            }
+        });
+        let failure = (0..5).find_map(|_| writer.shell("quorate database backup").err());
+        is_done.store(true, Ordering::Relaxed);
+        failure
+    });
+    eprintln!("{}", failure.expect("there was no deadlock"));
+    assert_eq!(scene.on_both("SELECT COUNT(*) FROM demo.copied"), ["2"; 2]);
+    assert_eq!(scene.count_in_history("galera-sessions-closed"), 1);
 }
 
 fn keyless_delete(scene: &Scene<'_>) {

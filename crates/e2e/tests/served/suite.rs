@@ -141,14 +141,10 @@ impl Scene<'_> {
     /// The site returns to a healthy `status` and a proven restore, and has lost none of the judge's rows.
     fn heals(&self, suite: &Suite<'_>) {
         suite.wait_until_healed().unwrap();
-        let verify = || self.roles()[1].shell("quorate database verify --restore >&2");
         // A test that fails makes the site take a new base backup.
-        let verified = verify().or_else(|_| {
-            std::thread::sleep(std::time::Duration::from_secs(10));
-            suite.wait_until_healed().and_then(|()| verify())
-        });
+        let verified = (self.test_restore())
+            .or_else(|_| suite.wait_until_healed().and_then(|()| self.test_restore()));
         verified.unwrap();
-        std::thread::sleep(std::time::Duration::from_secs(10));
         suite.wait_until_healed().unwrap();
         self.judge.approve("MariaDB's test suite");
     }

@@ -546,19 +546,36 @@ fn a_server_whose_schema_changes_have_deadlocked_is_killed() {
 }
 
 #[test]
-fn a_server_that_was_voted_out_gets_its_copy_when_the_schema_changes_pause() {
-    let step = |phase_ms, are_schemas_settled| {
-        let server = Observation {
-            phase: Phase::NonPrimary,
-            phase_ms,
-            is_inconsistent: true,
-            are_schemas_settled,
-            ..Observation::default()
-        };
-        site().step("b", &server, LIMITS)
+fn a_server_that_was_voted_out_gets_its_copy_at_once() {
+    let server = Observation {
+        phase: Phase::NonPrimary,
+        is_inconsistent: true,
+        ..Observation::default()
     };
-    assert_eq!(step(1_000, true), Step::Continue);
-    assert_eq!(step(3_000, true), Step::ReplaceData);
-    assert_eq!(step(30_000, false), Step::Continue);
-    assert_eq!(step(60_000, false), Step::ReplaceData);
+    assert_eq!(site().step("b", &server, LIMITS), Step::ReplaceData);
+}
+
+#[test]
+fn a_backup_that_has_paused_the_writer_and_waits_for_a_client_is_ended() {
+    let backup = client(5, "Waiting for backup lock", "BACKUP STAGE BLOCK_DDL", &[]);
+    let step_with = |seconds, role, other: Session| {
+        let findings = lasting(seconds, &sample(role, &[], &[backup.clone(), other]));
+        step(&site(), "a", findings)
+    };
+    let holder = |state, statement| client(7, state, statement, &["MDL_BACKUP_DDL"]);
+    let copy = "create table t2 select * from t1";
+    for other in [
+        holder("Commit", copy),
+        holder("Sending data", copy),
+        holder(
+            "Waiting to execute in isolation",
+            "CREATE VIEW v AS SELECT 1",
+        ),
+    ] {
+        assert_eq!(step_with(1, Role::Writer, other.clone()), Step::Continue);
+        assert_eq!(step_with(3, Role::Reader, other.clone()), Step::Continue);
+        assert_eq!(step_with(3, Role::Writer, other), Step::EndBackup(5));
+    }
+    // A state transfer does not pause its donor, and can wait for a long schema change.
+    assert_eq!(step_with(30, Role::Writer, alter()), Step::Continue);
 }

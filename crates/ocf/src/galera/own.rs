@@ -83,12 +83,6 @@ impl OwnRecord {
         sections::RECOPY.of(&self.roster.id).on(self.node()) == Some(self.record.term)
     }
 
-    /// `quorate watch` withdraws a server's checksums for some seconds after each change.
-    pub fn are_schemas_settled(&self) -> bool {
-        let reports = self.roster.contents(&self.snapshot.0, &self.cluster);
-        (reports.iter()).any(|(name, report)| *name != self.name && report.schemas.is_some())
-    }
-
     pub fn request_copy(&self) -> Outcome {
         let request = sections::RECOPY.of(&self.roster.id);
         self.send(&request.set(Some(&self.record.term))).map(drop)

@@ -90,6 +90,7 @@ impl<'s, 'c> Running<'s, 'c> {
                 Step::BecomePrimary => self.set_option("pc.bootstrap=YES"),
                 Step::MakeReadOnly => self.make_read_only(),
                 Step::CloseSessions(holders) => self.close_sessions(holders),
+                Step::EndBackup(session) => self.end_backup(session),
                 Step::Restart => {
                     return restart("The server is outside the primary component", true);
                 }
@@ -147,8 +148,6 @@ impl<'s, 'c> Running<'s, 'c> {
             .find(|(node, _)| *node == own.name && cluster.writer.as_ref() == Some(node));
         let closed = closed.map(|(_, status)| status.as_str());
         (self.observer).observe(cluster, own.writer_resource(), &disk, closed);
-        self.observer.seen.are_schemas_settled =
-            self.observer.seen.is_inconsistent && own.are_schemas_settled();
         self.observer.seen.needs_copy = self.keeper.needs_copy(own.needs_copy());
         if let Some(filter) = &self.observer.socket_filter
             && self.socket_filter.as_ref() != Some(filter)
@@ -250,6 +249,17 @@ impl<'s, 'c> Running<'s, 'c> {
             ),
         };
         self.supervisor.announce(Notice::SessionsClosed, &reason);
+    }
+
+    fn end_backup(&mut self, session: u64) {
+        if self.closed_sessions.insert(session) {
+            (self.observer.database)
+                .submit(move |database| sessions::close(database, [session], WORKER_LIMIT));
+            let reason = format!(
+                "the backup in session {session} had paused all writes, and waited for a client's lock"
+            );
+            self.supervisor.announce(Notice::SessionsClosed, &reason);
+        }
     }
 
     fn report_health(&mut self) {
