@@ -1,7 +1,11 @@
 //! The service that takes base backups, tests restores, removes what has expired and does the housekeeping. The cluster runs it on
 //! one server. What is due follows from the destination, so a move to another server neither repeats nor skips a job.
+//!
+//! Jobs run one at a time, except that a restore test does not hold up a backup. It can take hours, during which new transactions
+//! may have no base backup.
 
 use std::collections::BTreeMap;
+use std::thread::{Scope, ScopedJoinHandle};
 use std::time::{Duration, Instant};
 
 use quorate_status::backup::memory::Memory;
@@ -33,7 +37,10 @@ struct Failed {
     pause: Duration,
 }
 
-struct Runner<'a> {
+struct Runner<'scope, 'a> {
+    scope: &'scope Scope<'scope, 'a>,
+    /// The restore test that is running.
+    test: Option<ScopedJoinHandle<'scope, Result>>,
     config: &'a Config,
     cluster: &'a dyn Cluster,
     archive: Archive,
@@ -50,7 +57,18 @@ struct Runner<'a> {
 
 /// Runs for ever. `report` gets the state after each round.
 pub fn run(config: &Config, cluster: &dyn Cluster, report: &dyn Fn(&JobsReport)) -> Result {
+    std::thread::scope(|scope| run_in(scope, config, cluster, report))
+}
+
+fn run_in<'scope, 'a>(
+    scope: &'scope Scope<'scope, 'a>,
+    config: &'a Config,
+    cluster: &'a dyn Cluster,
+    report: &dyn Fn(&JobsReport),
+) -> Result {
     let mut runner = Runner {
+        scope,
+        test: None,
         config,
         archive: Archive::open(&config.destination, &config.key_file)?,
         began: Instant::now(),
@@ -69,11 +87,19 @@ pub fn run(config: &Config, cluster: &dyn Cluster, report: &dyn Fn(&JobsReport))
     }
     let interval = runner.archive.store.interval();
     loop {
+        if let Some(test) = runner.test.take_if(|test| test.is_finished()) {
+            let result = test.join();
+            let result = result.unwrap_or_else(|panic| std::panic::resume_unwind(panic));
+            runner.note(Job::Test, result);
+        }
         let catalog = runner
             .archive
             .check_owner(cluster)
             .and_then(|_| runner.archive.catalog());
-        runner.remember(catalog.as_ref().ok(), None);
+        runner.remember(
+            catalog.as_ref().ok(),
+            runner.test.as_ref().map(|_| Job::Test),
+        );
         runner.note(Job::Read, catalog.as_ref().map(drop).map_err(Error::clone));
         runner.contents = catalog.as_ref().ok().map(contents).or(runner.contents);
         report(&runner.report());
@@ -108,6 +134,19 @@ fn contents(catalog: &Catalog) -> Contents {
     }
 }
 
+fn test(config: &Config) -> Result {
+    let archive = Archive::open(&config.destination, &config.key_file)?;
+    let (test, failures) = verify::restore_test(config, &archive, &|_| {})?;
+    failures
+        .iter()
+        .for_each(|it| log(format!("The restore test failed {it}.")));
+    log(format!(
+        "A restore to {} took {} ms, and its {} tables equal the live ones.",
+        test.gtid, test.restore_ms, test.tables
+    ));
+    Ok(())
+}
+
 /// The failures that need an operator. An export that fails while the host's services start keeps its earlier content, and is repeated.
 fn errors(failures: &BTreeMap<Job, Failed>, began: Instant) -> BTreeMap<Job, String> {
     failures
@@ -117,7 +156,7 @@ fn errors(failures: &BTreeMap<Job, Failed>, began: Instant) -> BTreeMap<Job, Str
         .collect()
 }
 
-impl Runner<'_> {
+impl Runner<'_, '_> {
     fn report(&self) -> JobsReport {
         JobsReport {
             at_ms: 0,
@@ -212,9 +251,8 @@ impl Runner<'_> {
             self.failures.remove(job);
         }
         let may_run = |job: &Job| {
-            self.failures
-                .get(job)
-                .is_none_or(|it| it.at.elapsed() >= it.pause)
+            let has_paused = (self.failures.get(job)).is_none_or(|it| it.at.elapsed() >= it.pause);
+            has_paused && self.is_free_for(*job)
         };
         let Some((job, _)) = jobs
             .into_iter()
@@ -228,12 +266,20 @@ impl Runner<'_> {
         let result = match job {
             Job::Backup => self.backup(reason.unwrap_or_default()),
             Job::Site => self.save_site(site_version),
-            Job::Test => self.test(),
+            Job::Test => {
+                self.test = Some(self.scope.spawn(move || test(config)));
+                return true;
+            }
             Job::Housekeeping => self.housekeeping(),
             Job::Retention | Job::Read => self.remove(&expired),
         };
         self.note(job, result);
         true
+    }
+
+    /// The retention would remove files that a test reads, and the housekeeping writes the same file as a test.
+    fn is_free_for(&self, job: Job) -> bool {
+        self.test.is_none() || matches!(job, Job::Backup | Job::Site)
     }
 
     /// A store that ignores the request must not keep the other jobs from running.
@@ -271,18 +317,6 @@ impl Runner<'_> {
         failures.first().map_or(Ok(()), |it| Err(Error::failed(it)))
     }
 
-    fn test(&self) -> Result {
-        let (test, failures) = verify::restore_test(self.config, &self.archive, &|_| {})?;
-        failures
-            .iter()
-            .for_each(|it| log(format!("The restore test failed {it}.")));
-        log(format!(
-            "A restore to {} took {} ms, and its {} tables equal the live ones.",
-            test.gtid, test.restore_ms, test.tables
-        ));
-        Ok(())
-    }
-
     fn housekeeping(&self) -> Result {
         for (name, words) in &self.config.housekeeping {
             tool::output(&mut site::limited(HOUSEKEEPING_LIMIT_S, words)).map_err(|error| {
@@ -308,16 +342,19 @@ impl Runner<'_> {
                 files.get(&Name::Jobs.to_string()).copied(),
             )
         };
-        let pauses = self
-            .failures
-            .values()
-            .map(|it| it.pause.saturating_sub(it.at.elapsed()));
+        let pauses = (self.failures.iter())
+            .filter(|(job, _)| self.is_free_for(**job))
+            .map(|(_, it)| it.pause.saturating_sub(it.at.elapsed()));
         let period = Duration::from_secs(self.config.schedule.every_s.into());
         let limit = pauses.fold(period.min(interval * READ_INTERVALS), Duration::min);
         let (began, known) = (Instant::now(), outline(&catalog.files));
         loop {
             std::thread::sleep(interval * LIST_INTERVALS);
             if began.elapsed() >= limit
+                || self
+                    .test
+                    .as_ref()
+                    .is_some_and(ScopedJoinHandle::is_finished)
                 || self.unarchived_change(catalog).is_some()
                 || self
                     .archive

@@ -151,6 +151,38 @@ fn every_point_is_restored_across_crashes_and_merged_logs() {
     assert_eq!(server.json(&["verify"]).unwrap()["problems"], json!([]));
 }
 
+#[test]
+fn a_long_restore_test_does_not_hold_up_a_base_backup() {
+    let Some(mut server) = server("long-test") else {
+        return;
+    };
+    server.start_archive().unwrap();
+    backup(&server);
+    let lock = std::fs::File::create(server.path("work/restore test.lock")).unwrap();
+    lock.lock().unwrap();
+    let schedule = "sed -i 's/test_every_s = 0/test_every_s = 4000000000/' backup.toml";
+    server.shell(schedule).unwrap();
+    server.start_service("jobs").unwrap();
+    let is_awaited = "grep -e \"-> FLOCK .*:$(stat -c %i 'work/restore test.lock') \" /proc/locks";
+    server
+        .wait("the test has begun", || {
+            Ok(server.shell(is_awaited).is_ok())
+        })
+        .unwrap();
+    server.sql("INSTALL SONAME 'auth_ed25519'").unwrap();
+    server
+        .wait("the change has its base backup", || {
+            Ok(server.json(&["list"])?["bases"][1].is_object())
+        })
+        .unwrap();
+    drop(lock);
+    server
+        .wait("the test has passed", || {
+            Ok(server.json(&["list"])?["last_test"].is_object())
+        })
+        .unwrap();
+}
+
 /// With a search of the table for each row, the replay would take an hour.
 #[test]
 fn changes_to_many_rows_of_a_table_without_a_key_are_replayed() {
