@@ -23,10 +23,11 @@ pub const LIMITS: &[Limit] = &[
         ],
     },
     Limit {
-        statement: "`default_storage_engine`, `innodb_strict_mode` or `innodb_compression_default`",
+        statement: "A schema change in a session that has changed a setting",
         files: &[
             "innodb/alter_key_block_size-11757", "innodb/create_select", "innodb/innodb-32k-crash",
-            "innodb/instant_alter_rollback", "main/partition",
+            "innodb/instant_alter_rollback", "main/function_defaults", "main/merge", "main/partition",
+            "main/partition_alter",
         ],
     },
     Limit {

@@ -183,6 +183,12 @@ impl<'l> Suite<'l> {
         Ok(outcome)
     }
 
+    /// Drops the tables that the files have left for the restore test.
+    pub fn drop_kept_tables(&self) -> Result<(), LabError> {
+        let reset = format!("DROP DATABASE {KEPT}; CREATE DATABASE {KEPT}");
+        client::runtime().block_on(async { self.writer().await?.change_schema(&reset).await })
+    }
+
     /// Waits until the site is healthy. The points that cannot be restored after a statement's fault are acknowledged, as `status` advises.
     pub fn wait_until_healed(&self) -> Result<(), LabError> {
         let tiebreaker = &self.lab.hosts()[2];
@@ -313,7 +319,7 @@ impl<'l> Suite<'l> {
         for database in used {
             reset += &format!("DROP DATABASE IF EXISTS {database}; CREATE DATABASE {database};");
         }
-        writer.query(&reset).await.map(drop)
+        writer.change_schema(&reset).await
     }
 }
 

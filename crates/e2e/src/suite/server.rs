@@ -82,6 +82,19 @@ impl Server {
         answer.map_err(|code| failure(format!("{query}: error {code}")))
     }
 
+    /// Repeats statements for as long as the server refuses schema changes, as it does at the end of a base backup.
+    pub async fn change_schema(&mut self, statements: &str) -> Result<(), LabError> {
+        const PAUSED: u16 = 1047;
+        for _ in 0..300 {
+            match self.try_query(statements).await? {
+                Ok(_) => return Ok(()),
+                Err(PAUSED) => tokio::time::sleep(Duration::from_millis(100)).await,
+                Err(code) => return Err(failure(format!("{statements}: error {code}"))),
+            }
+        }
+        Err(failure(format!("{statements}: the server stays paused")))
+    }
+
     pub async fn status(&mut self, name: &str) -> Result<String, LabError> {
         let rows = self
             .query(&format!("SHOW GLOBAL STATUS LIKE '{name}'"))

@@ -54,6 +54,9 @@ fn whole(distribution: &str) {
     let mut findings = Vec::new();
     for round in ordinary.chunks(FILES_A_ROUND) {
         findings.extend(scene.play_strictly(&suite, round));
+        // Otherwise each round would restore all earlier ones again, and fill the host's disk.
+        suite.drop_kept_tables().unwrap();
+        scene.roles()[1].shell("quorate database backup").unwrap();
     }
     for file in excused {
         scene.play(&suite, file);
