@@ -1,4 +1,4 @@
-//! Cables that are not pulled but bad: they lose, double and delay frames, each direction by its own rates.
+//! Cables that are not pulled but bad or long: they lose, double and delay frames, each direction by its own rates.
 
 use std::fs;
 use std::path::PathBuf;
@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use crate::cgroup;
 use crate::error::{IoContext, LabError};
 use crate::host::Host;
-use crate::layout::{Link, port};
+use crate::layout::{Layout, Link, port};
 use crate::run::{command, run, run_with_input};
 
 /// Carries the frames; see there.
@@ -23,8 +23,12 @@ pub struct Wear {
     pub loss_percent: u8,
     /// So many of 100 arrive twice.
     pub double_percent: u8,
-    /// Each is held back for a time of its own, at most so long: they overtake each other.
-    pub delay_ms_max: u16,
+    /// Each is held back for this time.
+    pub delay_ms: u16,
+    /// Each is also held back for a time of its own, at most so long: they overtake each other.
+    pub jitter_ms: u16,
+    /// Larger packets are dropped, and their sender is not told.
+    pub mtu: Option<u16>,
 }
 
 impl Wear {
@@ -32,48 +36,60 @@ impl Wear {
     pub const DEAD: Self = Self {
         loss_percent: 100,
         double_percent: 0,
-        delay_ms_max: 0,
+        delay_ms: 0,
+        jitter_ms: 0,
+        mtu: None,
     };
 
     fn argument(self) -> String {
-        format!(
-            "{},{},{}",
-            self.loss_percent, self.double_percent, self.delay_ms_max
-        )
+        let Self {
+            loss_percent,
+            double_percent,
+            delay_ms,
+            jitter_ms,
+            mtu,
+        } = self;
+        let mtu = mtu.unwrap_or(0);
+        format!("{loss_percent},{double_percent},{delay_ms},{jitter_ms},{mtu}")
     }
 }
 
-impl Host {
-    /// Makes its cable of one link a bad one, until [`Host::plug`]. It stays bad when the host boots again.
-    pub fn wear(&self, link: Link, sent: Wear, received: Wear) -> Result<(), LabError> {
-        self.replace_cable(link)?;
-        let (port, namespace) = (port(self.index(), link), self.layout().namespace());
-        let (near, far) = ends(&port);
-        let mark = self.worn_mark(link);
+/// The connection between a port in the lab's namespace and its bridge.
+pub(crate) struct Cable<'l> {
+    pub layout: &'l Layout,
+    pub port: String,
+    pub bridge: String,
+    /// It gets the cable's files.
+    pub directory: PathBuf,
+}
+
+impl Cable<'_> {
+    /// Puts the carrier between the port and the bridge.
+    pub fn wear(&self, sent: Wear, received: Wear) -> Result<(), LabError> {
+        self.replace()?;
+        let (port, near, far) = (&self.port, self.near_end(), format!("{}-f", self.port));
+        let mark = self.worn_mark();
         fs::write(&mark, "").io("cannot write", &mark)?;
         let batch = format!(
             "link add {near} type veth peer name {far}\nlink set {near} up\nlink set {far} master {} up\n",
-            link.name()
+            self.bridge
         );
-        run_with_input(
-            &mut command(["ip", "-n", &namespace, "-batch", "-"]),
-            &batch,
-        )?;
-        let carrier = self.dir().join("bad-cable.pl");
+        run_with_input(self.ip().args(["-batch", "-"]), &batch)?;
+        let carrier = self.directory.join("bad-cable.pl");
         fs::write(&carrier, CARRIER).io("cannot write", &carrier)?;
-        let cgroup = self.carrier_cgroup(link)?;
+        let cgroup = self.cgroup()?;
         fs::create_dir_all(&cgroup).io("cannot create", &cgroup)?;
-        let log_path = self.dir().join(format!("carrier.{port}.log"));
+        let log_path = self.directory.join(format!("carrier.{port}.log"));
         let log = fs::File::create(&log_path).io("cannot create", &log_path)?;
-        let ready = self.dir().join(format!("carrier.{port}"));
+        let ready = self.ready_mark();
         command(["setsid", "--fork", "sh", "-c"])
             .arg("echo $$ >\"$1/cgroup.procs\"; ns=$2; shift 2; exec nsenter --net=\"$ns\" perl \"$@\"")
             .arg("cable")
             .arg(&cgroup)
-            .arg(self.layout().namespace_file())
+            .arg(self.layout.namespace_file())
             .arg(&carrier)
             .arg(&ready)
-            .args([&port, &near])
+            .args([port, &near])
             .args([sent.argument(), received.argument()])
             .stdin(Stdio::null())
             .stdout(Stdio::null())
@@ -92,52 +108,81 @@ impl Host {
             std::thread::sleep(Duration::from_millis(5));
         }
         // Only now: a cable that carries nothing for a moment would be another fault.
-        let unplug = ["ip", "-n", &namespace, "link", "set", &port, "nomaster"];
-        match run(&mut command(unplug)) {
-            Err(error) if self.has_cable(link) => Err(error),
+        match run(self.ip().args(["link", "set", port, "nomaster"])) {
+            Err(error) if self.exists() => Err(error),
             _ => Ok(()),
         }
     }
 
     /// Puts a good cable in the place of a bad one.
-    pub(crate) fn replace_cable(&self, link: Link) -> Result<(), LabError> {
-        let mark = self.worn_mark(link);
-        if !mark.exists() {
+    pub fn replace(&self) -> Result<(), LabError> {
+        if !self.is_worn() {
             return Ok(());
         }
-        let (port, namespace) = (port(self.index(), link), self.layout().namespace());
-        let _ = fs::remove_file(self.dir().join(format!("carrier.{port}")));
-        fs::remove_file(&mark).io("cannot remove", &mark)?;
-        let (near, _) = ends(&port);
-        let batch = format!("link del {near}\nlink set {port} master {}\n", link.name());
-        // A host without power has no port; it is plugged in when it boots.
-        let done = run_with_input(
-            &mut command(["ip", "-n", &namespace, "-force", "-batch", "-"]),
-            &batch,
+        let _ = fs::remove_file(self.ready_mark());
+        fs::remove_file(self.worn_mark()).io("cannot remove", self.worn_mark())?;
+        let batch = format!(
+            "link del {}\nlink set {} master {}\n",
+            self.near_end(),
+            self.port,
+            self.bridge
         );
-        let cgroup = self.carrier_cgroup(link)?;
+        // A host without power has no port; it is plugged in when it boots.
+        let done = run_with_input(self.ip().args(["-force", "-batch", "-"]), &batch);
+        let cgroup = self.cgroup()?;
         cgroup::kill(&cgroup)?;
         cgroup::remove(&cgroup);
         match done {
-            Err(error) if self.has_cable(link) => Err(error),
+            Err(error) if self.exists() => Err(error),
             _ => Ok(()),
         }
     }
 
-    /// A host that boots leaves the port to the carrier where this is.
-    fn worn_mark(&self, link: Link) -> PathBuf {
-        self.dir()
-            .join(format!("worn.{}", port(self.index(), link)))
+    pub fn is_worn(&self) -> bool {
+        self.worn_mark().exists()
     }
 
-    fn carrier_cgroup(&self, link: Link) -> Result<PathBuf, LabError> {
+    /// A host without power has no port.
+    pub fn exists(&self) -> bool {
+        run(self.ip().args(["-br", "link", "show", &self.port])).is_ok()
+    }
+
+    fn ip(&self) -> std::process::Command {
+        command(["ip", "-n", &self.layout.namespace()])
+    }
+
+    /// The carrier's end of the piece that leads to the bridge.
+    fn near_end(&self) -> String {
+        format!("{}-n", self.port)
+    }
+
+    /// A host that boots leaves the port to the carrier where this is.
+    fn worn_mark(&self) -> PathBuf {
+        self.directory.join(format!("worn.{}", self.port))
+    }
+
+    fn ready_mark(&self) -> PathBuf {
+        self.directory.join(format!("carrier.{}", self.port))
+    }
+
+    fn cgroup(&self) -> Result<PathBuf, LabError> {
         // "+" cannot be in a host's name.
-        let name = format!("cable+{}", port(self.index(), link));
-        Ok(self.layout().cgroup()?.join(name))
+        Ok(self.layout.cgroup()?.join(format!("cable+{}", self.port)))
     }
 }
 
-/// The piece between the carrier and the bridge.
-fn ends(port: &str) -> (String, String) {
-    (format!("{port}-n"), format!("{port}-f"))
+impl Host {
+    /// Makes its cable of one link a bad one, until [`Host::plug`]. It stays bad when the host boots again.
+    pub fn wear(&self, link: Link, sent: Wear, received: Wear) -> Result<(), LabError> {
+        self.cable_of(link).wear(sent, received)
+    }
+
+    pub(crate) fn cable_of(&self, link: Link) -> Cable<'_> {
+        Cable {
+            layout: self.layout(),
+            port: port(self.index(), link),
+            bridge: self.bridge(link),
+            directory: self.dir(),
+        }
+    }
 }

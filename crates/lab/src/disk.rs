@@ -8,13 +8,14 @@ use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 
 use crate::error::{IoContext, LabError};
-use crate::layout::{Layout, Link, address, bmc_address, port};
+use crate::host::Host;
+use crate::layout::{Layout, Link, port};
 use crate::run::{command, run};
 
 /// What goes onto a host's disk.
 pub(crate) struct Contents<'a> {
-    /// All hosts' names in order of their numbers.
-    pub hosts: &'a [String],
+    /// All hosts in order of their numbers.
+    pub hosts: &'a [Host],
     /// This host's number, from 1.
     pub index: usize,
     /// Files to install: where in the host, from where.
@@ -98,7 +99,7 @@ const CLUSTERCHECK_FILE: &str = "etc/systemd/system/galera-python-clustercheck.s
 
 /// Makes the image of one host's disk.
 pub(crate) fn make(layout: &Layout, contents: &Contents<'_>) -> Result<(), LabError> {
-    let host = &contents.hosts[contents.index - 1];
+    let host = contents.hosts[contents.index - 1].name();
     let dir = layout.host_dir(host);
     let staging = dir.join("staging");
     let upper = staging.join("upper");
@@ -193,7 +194,7 @@ fn opaque(dir: &Path) -> Result<(), LabError> {
 }
 
 fn identity(upper: &Path, contents: &Contents<'_>) -> Result<(), LabError> {
-    let host = &contents.hosts[contents.index - 1];
+    let host = contents.hosts[contents.index - 1].name();
     write(upper, "etc/hostname", &format!("{host}\n"))?;
     // Neither empty nor "uninitialized": the first boot must not enable every installed service.
     write(
@@ -204,12 +205,12 @@ fn identity(upper: &Path, contents: &Contents<'_>) -> Result<(), LabError> {
     write(upper, "etc/resolv.conf", "")?;
     write(upper, "etc/fstab", "")?;
     let mut hosts = String::from("127.0.0.1 localhost\n");
-    for (n, name) in contents.hosts.iter().enumerate() {
-        let index = n + 1;
-        hosts += &format!("{} {name}\n", address(index, Link::Service));
-        hosts += &format!("{} {name}-link1\n", address(index, Link::Link1));
-        hosts += &format!("{} {name}-link2\n", address(index, Link::Link2));
-        hosts += &format!("{} {name}-bmc\n", bmc_address(index));
+    for other in contents.hosts {
+        let name = other.name();
+        hosts += &format!("{} {name}\n", other.address(Link::Service));
+        hosts += &format!("{} {name}-link1\n", other.address(Link::Link1));
+        hosts += &format!("{} {name}-link2\n", other.address(Link::Link2));
+        hosts += &format!("{} {name}-bmc\n", other.bmc_address());
     }
     write(upper, "etc/hosts", &hosts)
 }
@@ -233,11 +234,11 @@ fn units(upper: &Path) -> Result<(), LabError> {
 
 /// The commands that give a host its interfaces, for `ip -batch` in the host's namespace: cables whose other
 /// ends are ports of the lab's bridges.
-pub(crate) fn cables(layout: &Layout, index: usize) -> String {
-    let namespace = layout.namespace();
+pub(crate) fn cables(host: &Host) -> String {
+    let (namespace, index) = (host.layout().namespace(), host.index());
     let mut text = String::from("link set lo up\n");
     for link in Link::ALL {
-        let (name, port, address) = (link.name(), port(index, link), address(index, link));
+        let (name, port, address) = (link.name(), port(index, link), host.address(link));
         // A machine keeps its hardware address, and its peers remember it, over a power cut.
         let mac = format!("02:71:75:00:{:02x}:{index:02x}", link as u8);
         text += &format!(
@@ -246,12 +247,18 @@ pub(crate) fn cables(layout: &Layout, index: usize) -> String {
         text += &format!("address add {address}/24 broadcast + dev {name}\n");
         text += &format!("link set {name} up\n");
     }
-    text + &crate::net::add_ipv6(&address(index, Link::Service))
+    text + &match host.zone() {
+        Some(zone) => format!("route add default via {}\n", zone.gateway()),
+        None => crate::net::add_ipv6(&host.address(Link::Service)),
+    }
 }
 
 /// The commands that plug the cables into the bridges, for `ip -batch` in the lab's namespace.
-pub(crate) fn plugs(index: usize) -> String {
-    let plug = |link: Link| format!("link set {} master {} up\n", port(index, link), link.name());
+pub(crate) fn plugs(host: &Host) -> String {
+    let plug = |link: Link| {
+        let (port, bridge) = (port(host.index(), link), host.bridge(link));
+        format!("link set {port} master {bridge} up\n")
+    };
     Link::ALL.into_iter().map(plug).collect()
 }
 

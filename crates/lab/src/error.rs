@@ -46,6 +46,12 @@ pub enum LabError {
         /// Allowed.
         max: usize,
     },
+    /// The zones do not fit the lab.
+    #[error("{what}")]
+    BadZones {
+        /// Why not.
+        what: String,
+    },
     /// A lab cannot be saved, or a saved one cannot be restored.
     #[error("{what}")]
     Saved {

@@ -11,6 +11,7 @@ use crate::error::{IoContext, LabError};
 use crate::layout::{BMC_PASSWORD, BMC_USER, Layout, Link, address, bmc_address, port};
 use crate::run::{command, output, run, run_with_input};
 use crate::vm;
+use crate::zone::Zone;
 
 /// How long a host may take to boot.
 const BOOT_SECONDS_MAX: u64 = 60;
@@ -23,14 +24,16 @@ pub struct Host {
     layout: Layout,
     name: String,
     index: usize,
+    zone: Option<Zone>,
 }
 
 impl Host {
-    pub(crate) fn new(layout: &Layout, name: &str, index: usize) -> Self {
+    pub(crate) fn new(layout: &Layout, name: &str, index: usize, zone: Option<Zone>) -> Self {
         Self {
             layout: layout.clone(),
             name: name.to_owned(),
             index,
+            zone,
         }
     }
 
@@ -66,7 +69,26 @@ impl Host {
     /// Its address on a link.
     #[must_use]
     pub fn address(&self, link: Link) -> String {
-        address(self.index, link)
+        match self.zone_on(link) {
+            Some(zone) => zone.address(self.index),
+            None => address(self.index, link),
+        }
+    }
+
+    /// Its zone, if the lab has zones.
+    #[must_use]
+    pub fn zone(&self) -> Option<&Zone> {
+        self.zone.as_ref()
+    }
+
+    /// Zones divide only the service network.
+    fn zone_on(&self, link: Link) -> Option<&Zone> {
+        self.zone().filter(|_| link == Link::Service)
+    }
+
+    /// The bridge into which its cable of one link is plugged.
+    pub(crate) fn bridge(&self, link: Link) -> String {
+        (self.zone_on(link)).map_or_else(|| link.name().to_owned(), Zone::bridge)
     }
 
     /// The address of its BMC.
@@ -381,12 +403,12 @@ impl Host {
 
     /// Plugs the cable in again; a bad one is replaced.
     pub fn plug(&self, link: Link) -> Result<(), LabError> {
-        self.replace_cable(link)?;
+        self.cable_of(link).replace()?;
         if fs::remove_file(self.apart_mark(link)).is_ok() {
             // Who is plugged in anew is kept apart from nobody. To switch it off would be refused while the host boots and its port
             // is not plugged in yet.
             self.cable(link, &["nomaster"])?;
-            self.cable(link, &["master", link.name()])?;
+            self.cable(link, &["master", &self.bridge(link)])?;
         }
         if fs::remove_file(self.pulled_mark(link)).is_ok() {
             self.set_carrier(link, true)?;
@@ -429,19 +451,10 @@ impl Host {
         match set() {
             Ok(_) => Ok(()),
             // A host that is being switched on makes its cables itself, by the marks.
-            Err(_) if !self.has_cable(link) => Ok(()),
+            Err(_) if !self.cable_of(link).exists() => Ok(()),
             // It has just made them.
             Err(_) => set().map(drop),
         }
-    }
-
-    pub(crate) fn has_cable(&self, link: Link) -> bool {
-        let namespace = self.layout.namespace();
-        let port = port(self.index, link);
-        run(&mut command([
-            "ip", "-n", &namespace, "-br", "link", "show", &port,
-        ]))
-        .is_ok()
     }
 
     /// Whether the cable of one link is plugged in (false without power, too).

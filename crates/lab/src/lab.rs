@@ -15,6 +15,7 @@ use crate::layout::{BMC_PASSWORD, HOSTS_MAX, Layout, Link, STATE_DEFAULT, check_
 use crate::net;
 use crate::run::{check_programs, command, output, run};
 use crate::vm;
+use crate::zone::{Zone, Zones};
 
 /// The file in a lab's directory by which the power program knows of [`Lab::slow_boots`].
 const SLOW_BOOTS: &str = "slow-boots";
@@ -49,6 +50,8 @@ pub struct LabOptions {
     pub distribution: Option<String>,
     /// Packages that those hosts already have. They are installed once, in the cache.
     pub preinstalled: Vec<String>,
+    /// The routed subnets of its service network.
+    pub zones: Zones,
 }
 
 impl LabOptions {
@@ -64,6 +67,7 @@ impl LabOptions {
             ephemeral: true,
             is_vm: false,
             preinstalled: Vec::new(),
+            zones: Zones::default(),
             distribution: std::env::var("QUORATE_LAB_DISTRIBUTION").ok(),
         }
     }
@@ -94,6 +98,12 @@ pub struct HostStatus {
     pub frozen: bool,
     /// Links whose cable is pulled.
     pub cut: Vec<&'static str>,
+    /// Links whose cable delays or drops packets.
+    pub degraded: Vec<&'static str>,
+    /// Its zone, if the lab has zones.
+    pub zone: Option<u8>,
+    /// That zone is cut off from the others.
+    pub is_zone_isolated: bool,
     /// Behaviour of its BMC.
     pub bmc: BmcMode,
     /// Address of its BMC.
@@ -123,7 +133,7 @@ impl Lab {
         sweep(&options.state);
         remove(&layout)?;
         let lab = Self {
-            hosts: hosts(&layout, &options.hosts),
+            hosts: hosts(&layout, &options.hosts, &options.zones),
             layout,
             ephemeral: options.ephemeral,
         };
@@ -159,7 +169,7 @@ impl Lab {
         let names = fs::read_to_string(layout.dir().join("hosts")).map_err(|_| missing())?;
         let names: Vec<String> = names.lines().map(str::to_owned).collect();
         Ok(Self {
-            hosts: hosts(&layout, &names),
+            hosts: hosts(&layout, &names, &Zones::read(&layout)?),
             layout,
             ephemeral: false,
         })
@@ -236,6 +246,19 @@ impl Lab {
         &self.hosts
     }
 
+    /// Its zones, in the order of their numbers.
+    #[must_use]
+    pub fn zones(&self) -> Vec<&Zone> {
+        let mut zones = Vec::from_iter(self.hosts.iter().filter_map(Host::zone));
+        zones.sort_by_key(|zone| zone.number());
+        zones.dedup_by_key(|zone| zone.number());
+        zones
+    }
+
+    pub(crate) fn layout(&self) -> &Layout {
+        &self.layout
+    }
+
     /// The host of that name.
     pub fn host(&self, name: &str) -> Result<&Host, LabError> {
         self.hosts
@@ -264,9 +287,10 @@ impl Lab {
         let _ = fs::remove_file(self.dir().join(SLOW_BOOTS));
     }
 
-    /// Plugs in every cable, lets frozen hosts, slow boots and slow disks go on and makes every BMC honest.
+    /// Plugs in every cable, lets frozen hosts, slow boots and slow disks go on and makes every BMC honest. It switches no host on.
     pub fn heal(&self) -> Result<(), LabError> {
         self.fast_boots();
+        self.zones().into_iter().try_for_each(Zone::reconnect)?;
         for host in &self.hosts {
             if host.bmc_mode() != BmcMode::Honest {
                 host.set_bmc_mode(BmcMode::Honest)?;
@@ -306,6 +330,12 @@ impl Lab {
                         .filter(|link| powered && !host.plugged(*link))
                         .map(Link::name)
                         .collect(),
+                    degraded: (host.links().into_iter())
+                        .filter(|link| host.cable_of(*link).is_worn())
+                        .map(Link::name)
+                        .collect(),
+                    zone: host.zone().map(Zone::number),
+                    is_zone_isolated: host.zone().is_some_and(Zone::is_isolated),
                     bmc: host.bmc_mode(),
                     bmc_address: host.bmc_address(),
                     links: [host.address(Link::Link1), host.address(Link::Link2)],
@@ -359,6 +389,7 @@ impl Lab {
             vm::make(layout, &self.hosts, options)?;
         } else {
             net::make(layout, self.hosts.len(), &Link::ALL)?;
+            options.zones.make(layout)?;
             disk::make_image(&layout.shared_image(), options.shared_mib, None)?;
             for host in &self.hosts {
                 self.make_host(host, options)?;
@@ -382,7 +413,7 @@ impl Lab {
         disk::make(
             &self.layout,
             &disk::Contents {
-                hosts: &options.hosts,
+                hosts: &self.hosts,
                 index,
                 install: &options.install,
                 is_bare: options.distribution.is_some(),
@@ -402,8 +433,8 @@ impl Lab {
         );
         fs::write(dir.join("host.env"), environment).io("cannot write", dir.join("host.env"))?;
         for (name, text) in [
-            ("cables.host", disk::cables(&self.layout, index)),
-            ("cables.lab", disk::plugs(index)),
+            ("cables.host", disk::cables(host)),
+            ("cables.lab", disk::plugs(host)),
         ] {
             fs::write(dir.join(name), text).io("cannot write", dir.join(name))?;
         }
@@ -425,11 +456,16 @@ impl Drop for Lab {
     }
 }
 
-fn hosts(layout: &Layout, names: &[String]) -> Vec<Host> {
+fn hosts(layout: &Layout, names: &[String], zones: &Zones) -> Vec<Host> {
+    let all = zones.all(layout);
+    let zone_of = |place: usize| {
+        let number = *zones.of_hosts.get(place)?;
+        all.iter().find(|zone| zone.number() == number).cloned()
+    };
     names
         .iter()
         .enumerate()
-        .map(|(n, name)| Host::new(layout, name, n + 1))
+        .map(|(n, name)| Host::new(layout, name, n + 1, zone_of(n)))
         .collect()
 }
 
@@ -451,7 +487,7 @@ fn check(options: &LabOptions) -> Result<(), LabError> {
             return Err(LabError::SameName { name: name.clone() });
         }
     }
-    Ok(())
+    options.zones.check(options.hosts.len(), options.is_vm)
 }
 
 /// Containers often have a root that may make neither namespaces nor loop devices.

@@ -38,6 +38,7 @@ mod net;
 pub mod run;
 mod saved;
 pub mod vm;
+mod zone;
 
 pub use bmc::BmcMode;
 pub use cable::Wear;
@@ -53,3 +54,4 @@ pub use layout::{
 };
 pub use net::inside;
 pub use saved::Saved;
+pub use zone::{Zone, Zones};

@@ -14,13 +14,14 @@ use crate::host::Host;
 use crate::lab::{Lab, LabOptions};
 use crate::layout::check_name;
 use crate::run::{command, run};
+use crate::zone::{self, Zones};
 
 const MANIFEST: &str = "saved.json";
 /// The copy of the lab's directory.
 const FILES: &str = "files";
 const DISK: &str = "disk.img";
 /// Files of a lab's directory that each lab writes for itself.
-const NOT_SAVED: [&str; 7] = [
+const NOT_SAVED: [&str; 8] = [
     "distribution",
     "host-power",
     "hosts",
@@ -28,6 +29,7 @@ const NOT_SAVED: [&str; 7] = [
     "owner",
     "preinstalled",
     "slow-boots",
+    zone::FILE,
 ];
 /// Longer than a node takes to stop its resources.
 const SHUTDOWN_MAX: Duration = Duration::from_secs(300);
@@ -42,6 +44,8 @@ struct Manifest {
     /// The name and fingerprint of the root file system. A disk holds only the changes to it.
     distribution: Option<(String, String)>,
     preinstalled: Vec<String>,
+    #[serde(default)]
+    zones: Zones,
     tag: String,
 }
 
@@ -102,6 +106,7 @@ impl Saved {
             hosts: lab.hosts().iter().map(|it| it.name().to_owned()).collect(),
             distribution: distribution.transpose()?,
             preinstalled: lab.preinstalled(),
+            zones: Zones::read(lab.layout())?,
             tag: tag.to_owned(),
         };
         shut_down(lab)?;
@@ -118,7 +123,9 @@ impl Saved {
             if manifest.hosts.iter().any(|host| file == **host) {
                 create_private(&to)?;
                 copy(&entry.path().join(DISK), &to.join(DISK))?;
-            } else if NOT_SAVED.iter().all(|own| file != *own) {
+            } else if NOT_SAVED.iter().all(|own| file != *own)
+                && !file.to_string_lossy().starts_with(zone::DIRECTORY_PREFIX)
+            {
                 copy(&entry.path(), &to)?;
             }
         }
@@ -194,6 +201,7 @@ impl Saved {
             distribution: self.manifest.distribution.clone().map(|(name, _)| name),
             install: Vec::new(),
             preinstalled: self.manifest.preinstalled.clone(),
+            zones: self.manifest.zones.clone(),
             is_vm: false,
             ..options.clone()
         };

@@ -2,4 +2,5 @@
 
 mod abandoned;
 mod hosts;
+mod networks;
 mod saved;

@@ -13,7 +13,9 @@ const DARK: Duration = Duration::from_secs(3);
 pub(super) const WORN: Wear = Wear {
     loss_percent: 5,
     double_percent: 5,
-    delay_ms_max: 40,
+    delay_ms: 0,
+    jitter_ms: 40,
+    mtu: None,
 };
 
 /// Does it to all of them in the same moment.

@@ -52,7 +52,7 @@ pub struct Write {
 impl Array {
     pub(crate) fn of(layout: &Layout) -> Self {
         // No host's name can begin with "+".
-        let machine = Host::new(layout, "+array", INDEX);
+        let machine = Host::new(layout, "+array", INDEX, None);
         let read = READY.len() as u64;
         Self { machine, read }
     }

@@ -11,7 +11,9 @@ use clap::Subcommand;
 use quorate_client::context::Context;
 use quorate_client::error::{Error, ErrorCode, Exit, Result};
 use quorate_lab::vm::{DATA_DISK, SBD_DISK};
-use quorate_lab::{BmcMode, IoContext, Lab, LabError, LabOptions, Link, Saved, example};
+use quorate_lab::{
+    BmcMode, IoContext, Lab, LabError, LabOptions, Link, Saved, Wear, Zones, example,
+};
 use quorate_site::blueprint::openstack_packages;
 
 /// Arguments.
@@ -31,7 +33,7 @@ pub struct Args {
 enum Verb {
     /// Create the lab and boot its hosts, replacing any earlier lab of that name.
     Up {
-        /// Names of the hosts (one to five).
+        /// Names of the hosts (one to six).
         #[arg(default_values_t = ["n1", "n2", "n3"].map(String::from))]
         hosts: Vec<String>,
         /// Size of the shared disk in MiB.
@@ -43,6 +45,17 @@ enum Verb {
         /// Boot a bare distribution instead of this machine's root. `quorate up` then installs the packages, from a local mirror.
         #[arg(long, conflicts_with = "vm", value_parser = quorate_lab::DISTRIBUTIONS)]
         distribution: Option<String>,
+        /// Put the hosts' service links into routed subnets: one number from 1 to 6 for each host, such as 1,2,3.
+        #[arg(
+            long,
+            value_delimiter = ',',
+            value_name = "ZONE,...",
+            conflicts_with = "vm"
+        )]
+        zones: Vec<u8>,
+        /// How many milliseconds a packet takes from one zone to another.
+        #[arg(long, default_value_t = 0, value_name = "MS", requires = "zones")]
+        zone_delay: u16,
     },
     /// Create the lab with a MariaDB site on three Debian 13 hosts, replacing any earlier lab of that name.
     Database,
@@ -104,7 +117,30 @@ enum Verb {
         #[arg(value_parser = ["link1", "link2", "service", "bmc", "all", "path1", "path2"])]
         link: String,
     },
-    /// Reconnect all links, unfreeze all hosts and restore normal BMC behavior.
+    /// Delay or drop packets on a host's link, in both directions.
+    #[command(group = clap::ArgGroup::new("fault").required(true).multiple(true))]
+    Degrade {
+        /// The host.
+        host: String,
+        /// The link.
+        #[arg(value_parser = Link::ALL.map(Link::name))]
+        link: String,
+        /// Delay each packet by so many milliseconds.
+        #[arg(long, group = "fault", value_name = "MS", value_parser = clap::value_parser!(u16).range(..=10_000))]
+        delay: Option<u16>,
+        /// Drop this share of the packets.
+        #[arg(long, group = "fault", value_name = "PERCENT", value_parser = clap::value_parser!(u8).range(..=100))]
+        loss: Option<u8>,
+        /// Drop larger packets, without telling their sender.
+        #[arg(long, group = "fault", value_name = "BYTES", value_parser = clap::value_parser!(u16).range(68..=1500))]
+        mtu: Option<u16>,
+    },
+    /// Cut a zone's service network off from the other zones and from the clients.
+    Isolate {
+        /// The zone's number.
+        zone: u8,
+    },
+    /// Repair all links and zones, unfreeze all hosts and restore normal BMC behavior. Hosts that are off stay off.
     Heal,
     /// Change how a host's BMC behaves.
     Bmc {
@@ -134,6 +170,8 @@ pub fn run(args: Args, context: &Context) -> Result {
             shared_mib,
             vm,
             distribution,
+            zones,
+            zone_delay,
         } => {
             let options = LabOptions {
                 state,
@@ -144,6 +182,10 @@ pub fn run(args: Args, context: &Context) -> Result {
                 ephemeral: false,
                 is_vm: vm,
                 preinstalled: Vec::new(),
+                zones: Zones {
+                    of_hosts: zones,
+                    delay_ms: zone_delay,
+                },
                 distribution,
             };
             if vm {
@@ -162,7 +204,8 @@ pub fn run(args: Args, context: &Context) -> Result {
             let distribution = lab.distribution().map_err(failed)?;
             let servers = match &distribution {
                 Some(it) => it.provide(&openstack_packages(&it.name)).map(|()| None),
-                None => example::install(&lab),
+                None if lab.zones().is_empty() => example::install(&lab),
+                None => Ok(None),
             };
             let servers = servers.map_err(failed)?;
             let exit = status(&lab, context)?;
@@ -174,7 +217,10 @@ pub fn run(args: Args, context: &Context) -> Result {
                     second.name()
                 ));
             }
-            context.note(&site::instructions(&lab, distribution.is_some()));
+            // Those commands use the virtual address of the undivided network.
+            if lab.zones().is_empty() {
+                context.note(&site::instructions(&lab, distribution.is_some()));
+            }
             Ok(exit)
         }
         Verb::Database => {
@@ -281,9 +327,35 @@ fn on_lab(lab: &Lab, verb: Verb, context: &Context) -> Result {
                 .and_then(|host| links.into_iter().try_for_each(|link| host.cut(link)))
                 .map(|()| format!("disconnected on {name}: {link}"))
         }
-        Verb::Heal => lab.heal().map(|()| {
-            "All links are connected, no host is frozen, and all BMCs behave normally.".to_owned()
-        }),
+        Verb::Degrade {
+            host: name,
+            link,
+            delay,
+            loss,
+            mtu,
+        } => {
+            let wear = Wear {
+                delay_ms: delay.unwrap_or(0),
+                loss_percent: loss.unwrap_or(0),
+                mtu,
+                ..Wear::default()
+            };
+            let cable = Link::parse(&link).expect("clap accepts only the links' names");
+            let host = lab.host(&name).map_err(failed)?;
+            if !host.powered().map_err(failed)? {
+                return Err(failed(LabError::PoweredOff { host: name }));
+            }
+            (host.wear(cable, wear, wear)).map(|()| format!("degraded on {name}: {link}"))
+        }
+        Verb::Isolate { zone: number } => {
+            let Some(zone) = lab.zones().into_iter().find(|it| it.number() == number) else {
+                let help = "`quorate lab status` shows each host's zone; `quorate lab up --zones` creates zones";
+                let message = format!("the lab has no zone {number}");
+                return Err(Error::new(ErrorCode::Lab, message, help));
+            };
+            zone.isolate().map(|()| format!("zone {number} is isolated"))
+        }
+        Verb::Heal => heal(lab),
         Verb::Bmc { host: name, mode } => {
             let mode = BmcMode::parse(&mode).expect("clap accepts only the modes' names");
             lab.host(&name)
@@ -294,6 +366,18 @@ fn on_lab(lab: &Lab, verb: Verb, context: &Context) -> Result {
     .map_err(failed)?;
     context.say(&done);
     Ok(Exit::Done)
+}
+
+fn heal(lab: &Lab) -> std::result::Result<String, LabError> {
+    lab.heal()?;
+    let mut text =
+        "All links are connected, no host is frozen, and all BMCs behave normally.".to_owned();
+    for status in lab.status()?.iter().filter(|status| !status.powered) {
+        let (host, own_lab) = (&status.host, words_for(lab));
+        text +=
+            &format!("\n{host} is still off. To boot it, run `quorate {own_lab} power on {host}`.");
+    }
+    Ok(text)
 }
 
 /// It returns only if it fails.
@@ -391,6 +475,14 @@ fn status(lab: &Lab, context: &Context) -> Result {
             (true, false) => "on",
         };
         let mut notes = Vec::new();
+        match host.zone {
+            Some(zone) if host.is_zone_isolated => notes.push(format!("zone {zone}, isolated")),
+            Some(zone) => notes.push(format!("zone {zone}")),
+            None => {}
+        }
+        if !host.degraded.is_empty() {
+            notes.push(format!("degraded: {}", host.degraded.join(", ")));
+        }
         if !host.cut.is_empty() {
             notes.push(format!("disconnected: {}", host.cut.join(", ")));
         }
