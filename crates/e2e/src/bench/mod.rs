@@ -1,19 +1,14 @@
 //! `cargo xtask bench failover`: how long the database is away, in numbers that can be compared.
 
 mod appliers;
-mod daemons;
 mod footprint;
 mod galera;
 mod hardware;
 mod latency;
 pub(crate) mod load;
-mod members;
 mod policy;
-mod quiet;
-mod resources;
 mod results;
 mod sysbench;
-mod tls;
 mod up;
 
 use std::path::{Path, PathBuf};
@@ -22,7 +17,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
 use clap::{Args, Subcommand};
-use quorate_lab::{Lab, LabError, down_after, down_on_interrupt, park_if_interrupted, state_dir};
+use quorate_lab::{Lab, LabError, down_after, park_if_interrupted, state_dir};
 use serde_json::Value;
 
 use self::footprint::footprint;
@@ -47,16 +42,10 @@ enum What {
     Failover(Failover),
     /// Outages of Galera's clients under faults and a switchover.
     Galera(galera::Galera),
-    /// What many members cost their leader.
-    Members(members::Members),
-    /// What many resources cost three daemons.
-    Resources(resources::Resources),
     /// Time and memory of `quorate simulate`, beside those of `crm_simulate`.
     Policy(policy::Policy),
     /// Time and memory of a database backup and a restore, beside the same tools run by hand.
     Backup(crate::backup::bench::Backup),
-    /// The database's transaction rate with and without TLS.
-    Tls(tls::Tls),
     /// The cost of the address, failovers under load, and many clients that reconnect.
     Load(load::Load),
     /// The time of `quorate up`, for a new site and without changes.
@@ -87,12 +76,6 @@ struct Failover {
     /// Only these scenarios.
     #[arg(long = "scenario", value_name = "NAME", value_parser = SCENARIOS)]
     scenarios: Vec<String>,
-    /// Instead: whether a healthy node is ever taken for lost, at 300 ms and with two busy loops per core.
-    #[arg(long, conflicts_with_all = ["peer", "runs", "scenarios"])]
-    false_detection: bool,
-    /// For how long.
-    #[arg(long, default_value_t = 10.0, requires = "false_detection")]
-    minutes: f64,
     /// Where to keep the result, renewed after each turn.
     #[arg(
         long,
@@ -133,11 +116,8 @@ impl Bench {
         let done = match &self.what {
             What::Failover(failover) => failover.measure(),
             What::Galera(galera) => galera.measure(),
-            What::Members(members) => members.measure(),
-            What::Resources(resources) => resources.measure(),
             What::Policy(policy) => policy.measure(),
             What::Backup(backup) => backup.measure(),
-            What::Tls(tls) => tls.measure(),
             What::Load(load) => load.measure(),
             What::Up(up) => up.measure(),
         };
@@ -158,11 +138,6 @@ impl Failover {
             Some(program) => program.clone(),
             None => build(Profile::Release)?,
         };
-        if self.false_detection {
-            down_on_interrupt(state_dir(), self.name.clone());
-            let result = quiet::measure(&self.name, &program, self.minutes).map_err(describe)?;
-            return self.tell(&result.json(), &result.text());
-        }
         let results = Arc::new(Mutex::new(Results::default()));
         // Ended early, it was not for nothing.
         let (known, is_json) = (Arc::clone(&results), self.json);
@@ -198,15 +173,6 @@ impl Failover {
         let text = format!("{json:#}\n");
         std::fs::write(file, text)
             .map_err(|error| format!("cannot write {}: {error}", file.display()))
-    }
-
-    fn tell(&self, json: &Value, text: &str) -> Result<(), String> {
-        if self.json {
-            println!("{json}");
-        } else {
-            println!("{text}");
-        }
-        Ok(())
     }
 
     fn is_wanted(&self, scenario: &str) -> bool {
