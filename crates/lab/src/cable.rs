@@ -70,8 +70,9 @@ impl Cable<'_> {
         let (port, near, far) = (&self.port, self.near_end(), format!("{}-f", self.port));
         let mark = self.worn_mark();
         fs::write(&mark, "").io("cannot write", &mark)?;
+        // An end outside the bridge must not answer for the lab's own addresses, or their packets would bypass the carrier.
         let batch = format!(
-            "link add {near} type veth peer name {far}\nlink set {near} up\nlink set {far} master {} up\n",
+            "link add {near} type veth peer name {far}\nlink set {near} arp off up\nlink set {far} master {} up\n",
             self.bridge
         );
         run_with_input(self.ip().args(["-batch", "-"]), &batch)?;
@@ -108,7 +109,10 @@ impl Cable<'_> {
             std::thread::sleep(Duration::from_millis(5));
         }
         // Only now: a cable that carries nothing for a moment would be another fault.
-        match run(self.ip().args(["link", "set", port, "nomaster"])) {
+        match run(self
+            .ip()
+            .args(["link", "set", port, "arp", "off", "nomaster"]))
+        {
             Err(error) if self.exists() => Err(error),
             _ => Ok(()),
         }
