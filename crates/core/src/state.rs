@@ -390,7 +390,7 @@ pub struct NodeStatus {
     pub database: Option<Box<crate::api::database::DatabaseFindings>>,
     /// The logins that it has seen refused since it joined. Since protocol version 4.
     #[n(38)]
-    pub logins_without_tls: Option<Vec<crate::api::database::LoginWithoutTls>>,
+    pub logins_without_tls: Option<Box<crate::api::database::LoginsWithoutTls>>,
 }
 
 impl NodeStatus {

@@ -70,7 +70,9 @@ pub fn recent(mut all: Vec<RefusedLogin>, now_ms: i64) -> Vec<RefusedLogin> {
 
 /// Those of all hosts, because the virtual address may have moved.
 pub(crate) fn all(state: &ClusterState, now_ms: i64) -> Vec<RefusedLogin> {
-    let stored = (state.nodes.values()).flat_map(|node| node.logins_without_tls.iter().flatten());
+    let stored = (state.nodes.values())
+        .filter_map(|node| node.logins_without_tls.as_deref())
+        .flatten();
     let logins = stored.map(|login| RefusedLogin::new(&login.account, login.address, login.at_ms));
     recent(logins.collect(), now_ms)
 }

@@ -122,7 +122,7 @@ impl Refusals {
         };
         let logins = Vec::from_iter(self.refused.iter().map(RefusedLogin::stored));
         let stored = view.own().and_then(|own| own.logins_without_tls.as_deref());
-        if view.local.has_quorum && stored.unwrap_or_default() != logins {
+        if view.local.has_quorum && stored.map_or(&[][..], Vec::as_slice) != logins {
             self.published = Some(Instant::now());
             cluster::record(self.board, &view, Record::LoginsWithoutTls(logins));
         }

@@ -22,6 +22,9 @@ pub struct DatabaseFindings {
     pub missing_definers: Option<String>,
 }
 
+/// The refusals that one host has seen lately.
+pub type LoginsWithoutTls = Vec<LoginWithoutTls>;
+
 /// The latest login of one client that was refused for lack of TLS.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct LoginWithoutTls {

@@ -162,7 +162,7 @@ pub fn apply(state: &mut ClusterState, node: &NodeName, record: Record, wall_ms:
         }
         Record::LoginsWithoutTls(logins) => {
             if let Some(status) = state.nodes.get_mut(node) {
-                status.logins_without_tls = Some(logins).filter(|all| !all.is_empty());
+                status.logins_without_tls = (!logins.is_empty()).then(|| Box::new(logins));
             }
         }
         Record::Site(text) => state.services.get_or_insert_default().site = Some(text),

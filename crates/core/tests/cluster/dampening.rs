@@ -87,7 +87,7 @@ fn pending_values_take_effect_on_the_way_back_to_the_first_protocol_version() {
     let mut cluster = connected();
     set(&mut cluster, "n1", "pingd", "0");
     cluster.run(500);
-    for level in [Level::SECOND, Level::FIRST] {
+    for level in [Level::THIRD, Level::SECOND, Level::FIRST] {
         let (hold, who) = (Some(level), String::new());
         cluster.ask("n1", Request::Level { hold, who });
         cluster.run(500);

@@ -50,7 +50,7 @@ fn second_voter_proposed(seed: u64) -> (Cluster, NodeName, NodeName) {
 #[test]
 fn a_voter_added_and_the_next_entry_committed_by_the_old_set_alone() {
     let mut reached = 0;
-    for seed in 0..20 {
+    for seed in 0..40 {
         let (mut cluster, first, second) = second_voter_proposed(740 + seed);
         let vote = cluster.engine("n1").consensus.log().last();
         let commit = |c: &Cluster, name| c.engine(name).consensus.log().hard_state().commit;

@@ -165,7 +165,7 @@ fn there_is_nothing_below_the_first_level() {
     let mut cluster = at_current_level(23);
     // Until the leader has heard from everyone.
     cluster.run(2_000);
-    for level in [Level::SECOND, Level::FIRST] {
+    for level in [Level::THIRD, Level::SECOND, Level::FIRST] {
         assert_eq!(hold(&mut cluster, Some(level)), Answer::Committed);
         cluster.run(2_000);
     }
