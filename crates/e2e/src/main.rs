@@ -3,11 +3,12 @@
 use std::process::ExitCode;
 
 use clap::Parser;
-use quorate_e2e::{Bench, Compare, Demo, Soak, Upgrade};
+use quorate_e2e::{Bench, Cases, Compare, Demo, Soak, Upgrade};
 
 #[derive(Debug, Parser)]
 #[command(bin_name = "cargo xtask")]
 enum Task {
+    Cases(Cases),
     Demo(Demo),
     Soak(Soak),
     Bench(Bench),
@@ -16,11 +17,15 @@ enum Task {
 }
 
 fn main() -> ExitCode {
-    match Task::parse() {
+    let has_passed = match Task::parse() {
+        Task::Cases(cases) => cases.run(),
         Task::Demo(demo) => demo.run(),
         Task::Soak(soak) => soak.run(),
-        Task::Bench(bench) => bench.run(),
-        Task::Compare(compare) => compare.run(),
-        Task::Upgrade(upgrade) => upgrade.run(),
-    }
+        Task::Bench(bench) => bench.run().map(|()| true),
+        Task::Compare(compare) => return compare.run(),
+        Task::Upgrade(upgrade) => return upgrade.run(),
+    };
+    ExitCode::from(u8::from(
+        has_passed.inspect_err(|error| eprintln!("error: {error}")) != Ok(true),
+    ))
 }

@@ -29,7 +29,7 @@ fn build_with(profile: Profile, more: &[&str]) -> Result<PathBuf, String> {
         // Like the `xtask` alias, without --package: the crates that were built for this program are used again.
         Profile::Dev => "debug",
         Profile::Quick => {
-            command.args(["--profile", "sim-quick", "--package", "quorate"]);
+            command.args(["--profile", "sim-quick"]);
             "sim-quick"
         }
         Profile::Release => {
@@ -45,14 +45,13 @@ fn build_with(profile: Profile, more: &[&str]) -> Result<PathBuf, String> {
     Ok(target().join(directory).join("quorate"))
 }
 
-/// The same, and the version after it, to be installed on hosts that have this one.
-pub fn build_both(profile: Profile) -> Result<(PathBuf, PathBuf), String> {
-    let program = build(profile)?;
-    build_with(profile, &["--features", "next-version"])?;
-    let next = program.with_extension("next");
-    let copied = std::fs::copy(&program, &next);
+/// A build of this version and one of the version after it, to be installed on hosts that have this one.
+pub fn build_both() -> Result<(PathBuf, PathBuf), String> {
+    let built = build_with(Profile::Dev, &["--features", "next-version"])?;
+    let next = built.with_extension("next");
+    let copied = std::fs::copy(&built, &next);
     // Both have one name, and others look for this version there.
-    build(profile)?;
+    build_with(Profile::Dev, &[])?;
     copied.map_err(|error| format!("{} cannot be written: {error}", next.display()))?;
-    Ok((program, next))
+    Ok((build(Profile::Dev)?, next))
 }

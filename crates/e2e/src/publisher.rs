@@ -4,39 +4,27 @@ use std::collections::BTreeSet;
 use std::io::{BufRead, BufReader, Read};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::JoinHandle;
-use std::time::{Duration, Instant};
 
 use quorate_lab::{IoContext, LabError};
 
-use crate::client::Outage;
+use crate::history::History;
 
 /// python3-pika is a module of the distribution's own Python.
 const PYTHON: &str = "/usr/bin/python3";
 const PROGRAM: &str = include_str!("../assets/publisher.py");
 
-#[derive(Debug, Default)]
-struct Record {
-    /// Confirmed messages in order, each with the time of its confirmation.
-    confirmed: Vec<(u64, Instant)>,
-    last_error: String,
-}
-
 /// A publisher that publishes until it is dropped.
 #[derive(Debug)]
 pub struct Publisher {
     child: Child,
-    record: Arc<Mutex<Record>>,
+    /// Its messages.
+    pub history: History,
     reader: Option<JoinHandle<()>>,
     namespace: PathBuf,
     queue: String,
     hosts: Vec<String>,
     password: String,
-}
-
-fn lock(record: &Mutex<Record>) -> MutexGuard<'_, Record> {
-    record.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 fn program(namespace: &Path, password: &str, words: &[String]) -> Command {
@@ -65,74 +53,27 @@ impl Publisher {
             .stdin(Stdio::piped())
             .spawn()
             .io("cannot start the publisher", PYTHON)?;
-        let record = Arc::new(Mutex::new(Record::default()));
+        let history = History::default();
         let output = child.stdout.take();
         let reader = {
-            let record = Arc::clone(&record);
+            let history = history.clone();
             std::thread::spawn(move || {
                 let lines = output.map(|output| BufReader::new(output).lines());
                 for line in lines.into_iter().flatten().map_while(Result::ok) {
-                    let mut record = lock(&record);
-                    if let Some(number) = line.strip_prefix("ack ") {
-                        let number = number.parse().unwrap_or_default();
-                        record.confirmed.push((number, Instant::now()));
-                    } else {
-                        record.last_error = line;
-                    }
+                    let number = line.strip_prefix("ack ").and_then(|it| it.parse().ok());
+                    history.note(number.ok_or(line));
                 }
             })
         };
         Ok(Self {
             child,
-            record,
+            history,
             reader: Some(reader),
             namespace: namespace.to_owned(),
             queue: queue.to_owned(),
             hosts: hosts.to_vec(),
             password: password.to_owned(),
         })
-    }
-
-    /// How many messages were confirmed.
-    #[must_use]
-    pub fn confirmed(&self) -> usize {
-        lock(&self.record).confirmed.len()
-    }
-
-    /// Their numbers, each with the time of its confirmation.
-    #[must_use]
-    pub fn confirmations(&self) -> Vec<(u64, Instant)> {
-        lock(&self.record).confirmed.clone()
-    }
-
-    /// What the last failed attempt said.
-    #[must_use]
-    pub fn last_error(&self) -> String {
-        lock(&self.record).last_error.clone()
-    }
-
-    /// The longest time without a confirmation that ended after `since`, or goes on.
-    #[must_use]
-    pub fn longest_outage(&self, since: Instant) -> Option<Outage> {
-        let record = lock(&self.record);
-        let mut times: Vec<Instant> = record.confirmed.iter().map(|(_, at)| *at).collect();
-        times.push(Instant::now());
-        times
-            .windows(2)
-            .filter(|pair| pair[1] > since)
-            .map(|pair| Outage {
-                last_success: pair[0],
-                first_success: pair[1],
-            })
-            .max_by_key(|outage| outage.length())
-    }
-
-    /// Whether confirmations came without a gap longer than `gap_max` for the last `length`.
-    #[must_use]
-    pub fn is_steady(&self, length: Duration, gap_max: Duration) -> bool {
-        let since = Instant::now().checked_sub(length);
-        let gap = since.and_then(|since| self.longest_outage(since));
-        self.confirmed() > 0 && gap.is_some_and(|gap| gap.length() <= gap_max)
     }
 
     /// Consumes what is in the queue up to the message `last`; the numbers.

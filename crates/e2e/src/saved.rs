@@ -11,10 +11,12 @@ use serde_json::Value;
 use crate::wait::{failure, until};
 
 /// What decides the contents of a built site's disks, apart from the program.
-const SOURCES: [&str; 8] = [
+const SOURCES: [&str; 10] = [
     "crates/e2e/src/galera/site.rs",
     "crates/e2e/src/scenario/openstack/site.rs",
+    "crates/e2e/src/scenario/storage/site.rs",
     "crates/e2e/src/workstation.rs",
+    "crates/lab/assets/vm",
     "crates/lab/src/disk.rs",
     "crates/probe/src/settings.rs",
     "crates/site/src",
@@ -79,13 +81,21 @@ pub(crate) fn restore(
         "{name}-{}",
         options.distribution.as_deref().unwrap_or("own")
     );
+    // `wait_healthy` is about Galera.
+    let wait = |lab: &Lab| {
+        if options.is_vm {
+            Ok(())
+        } else {
+            wait_healthy(lab)
+        }
+    };
     let saved = match Saved::open(&name) {
         Ok(saved) if saved.tag() == tag => saved,
         _ => {
             eprintln!("building the site {name}, to save it");
             let lab = Lab::up(options)?;
             build(&lab)?;
-            wait_healthy(&lab)?;
+            wait(&lab)?;
             let began = Instant::now();
             let saved = Saved::create(&lab, &name, &tag)?;
             eprintln!("saved {name} in {} s", began.elapsed().as_secs());
@@ -97,7 +107,7 @@ pub(crate) fn restore(
         install: vec![("/usr/sbin/quorate".into(), program.to_owned())],
         ..options.clone()
     })?;
-    wait_healthy(&lab)?;
+    wait(&lab)?;
     eprintln!("restored {name} in {} s", began.elapsed().as_secs());
     Ok(lab)
 }
@@ -110,7 +120,7 @@ pub fn wait_healthy(lab: &Lab) -> Result<(), LabError> {
         .rfind(|it| it.init().is_some())
         .unwrap_or(&lab.hosts()[0]);
     let patience = Duration::from_secs(420);
-    until("the site is healthy", patience, 1000, || {
+    until("the site is healthy", patience, 500, || {
         Ok(host
             .run(["quorate", "--json", "status"])
             .is_ok_and(|it| is_healthy(&serde_json::from_str(&it).unwrap_or_default())))

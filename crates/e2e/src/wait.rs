@@ -41,3 +41,20 @@ pub(crate) fn until(
     }
     Ok(())
 }
+
+/// Repeats an attempt every `pause_ms` until it succeeds. When `patience` is over, the error is that of the last attempt.
+pub(crate) fn insist<T>(
+    patience: Duration,
+    pause_ms: u64,
+    mut attempt: impl FnMut() -> Result<T, LabError>,
+) -> Result<T, LabError> {
+    let deadline = Instant::now() + patience;
+    loop {
+        match attempt() {
+            Err(_) if Instant::now() < deadline => {
+                std::thread::sleep(Duration::from_millis(pause_ms));
+            }
+            result => return result,
+        }
+    }
+}

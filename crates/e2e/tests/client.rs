@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use quorate_e2e::Fault;
 use quorate_e2e::{Client, database};
 use quorate_lab::{Lab, LabOptions};
 
@@ -33,7 +34,7 @@ fn a_takeover_by_hand_loses_no_row() {
     ));
     let before = client.acknowledged();
     let cut = Instant::now();
-    servers[0].power_off().unwrap();
+    Fault::PowerOff.inject(servers[0]).unwrap();
     database::by_hand::take_over(&lab, "n1", "n2").unwrap();
     let back = Instant::now();
     assert!(
@@ -41,7 +42,7 @@ fn a_takeover_by_hand_loses_no_row() {
         "{}",
         client.last_error()
     );
-    let outage = client.longest_outage(cut).unwrap();
+    let outage = client.longest_outage(cut);
     eprintln!("{before} rows, then an outage of {:?}", outage.length());
     assert!(outage.length() > Duration::from_millis(200));
     assert!(outage.length() < Duration::from_secs(60));

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
+use quorate_e2e::Fault;
 use quorate_e2e::cluster::Quorate;
 use quorate_lab::{Host, Lab, LabOptions, Link, VIRTUAL_ADDRESS, inside};
 use quorate_testing::skip;
@@ -90,7 +91,7 @@ fn a_client_that_waits_for_a_dead_host_gets_a_reset_from_the_next_holder() {
     let newer = connect(&lab, VIRTUAL_ADDRESS).unwrap();
     wait_until("the connection is announced", || received() > before);
 
-    first.cut(Link::Service).unwrap();
+    Fault::Cut(vec![Link::Service]).inject(first).unwrap();
     second.shell(&take).unwrap();
     for mut client in [older, newer] {
         let error = client.read(&mut [0]).unwrap_err();

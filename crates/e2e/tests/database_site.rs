@@ -1,5 +1,6 @@
 //! An operator's work on a site without brokers: a new account, a reboot, an update, and the rebuild of the lost site.
 
+use quorate_e2e::Fault;
 use quorate_e2e::Judge;
 use quorate_e2e::galera::{Services, Site};
 use quorate_e2e::saved::wait_healthy;
@@ -77,7 +78,7 @@ fn a_database_site_is_changed_rebooted_updated_and_rebuilt_from_its_backups() {
     first.run(["quorate", "database", "backup"]).unwrap();
     [first, second]
         .iter()
-        .for_each(|it| it.power_off().unwrap());
+        .for_each(|it| Fault::PowerOff.inject(it).unwrap());
     let new_lab = Lab::up(&Site::hosts("test-rebuilt")).unwrap();
     let rebuilt = Site::open(&new_lab, &program).unwrap();
     let backups = [tiebreaker, &new_lab.hosts()[0]].map(|it| it.path(DESTINATION).unwrap());

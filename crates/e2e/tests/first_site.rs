@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use quorate_e2e::Fault;
 use quorate_e2e::saved::{bare_hosts, wait_healthy};
 use quorate_e2e::{Judge, Workstation};
 use quorate_lab::run::run;
@@ -57,7 +58,7 @@ fn the_readmes_site_takes_data_loses_a_host_and_gets_a_table_back() {
         .shell("quorate galera switchover db1 && quorate --yes database import /root/wiki.sql")
         .unwrap();
     wait_healthy(&lab).unwrap();
-    first.pull_cord().unwrap();
+    Fault::PullCord.inject(first).unwrap();
     judge.wait_served(Duration::from_secs(120)).unwrap();
 
     edit("\ndb1 ", "\ndb3 ");

@@ -7,11 +7,11 @@ use std::net::TcpStream;
 use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
 
-use quorate_e2e::cluster::{Cluster, Quorate};
+use quorate_e2e::cluster::Quorate;
 use quorate_e2e::galera::stock::{self, BRING_UP_FILE, Timers};
 use quorate_e2e::galera::{CONTROLLERS, TIEBREAKER};
 use quorate_e2e::scenario::galera::GaleraScenario;
-use quorate_e2e::{Fault, Scenario};
+use quorate_e2e::{Fault, Scenario, SiteKind};
 use quorate_lab::{Host, Lab, LabOptions, Link, inside};
 
 use common::program;
@@ -92,15 +92,8 @@ fn galera_survives_a_host() {
     let text = text.replace(started, promoted) + OTHER_CHECK;
     check_reads_the_hosts_files(first, &text);
     let cluster = Quorate::form(&lab, &CONTROLLERS, 2000, &text).unwrap();
-    let mut scenario =
-        GaleraScenario::start(&lab, &cluster, quorate_e2e::agents::Agents::Stock).unwrap();
-    let result = scenario
-        .run(Fault::HostKilled, &mut |text| eprintln!("{text}"))
-        .unwrap();
-    eprintln!("{result:?}");
-    assert_eq!(result.lost_rows, 0);
-    assert_eq!(result.problems, Vec::<String>::new());
-    assert!(cluster.settled().is_ok());
+    let mut scenario = GaleraScenario::with_stock_agents(&lab, &cluster).unwrap();
+    scenario.pass(SiteKind::DebianGalera, "host-killed");
     a_donor_does_not_serve(&lab);
     // A donor whose joiner died may end with it: the cluster starts it again.
     scenario.settle().unwrap();
@@ -183,7 +176,7 @@ fn a_donor_does_not_serve(lab: &Lab) {
     let mut joiner = is_given_to(donor, third, &join);
     answers(lab, donor, "HTTP/1.1 503", "Galera node is a donor");
     answers(lab, other, "HTTP/1.1 200", "synced");
-    third.run(["pkill", "-KILL", "-x", "mariadbd"]).unwrap();
+    Fault::Kill("mariadbd".into()).inject(third).unwrap();
     joiner.wait().unwrap();
     donor.shell("echo >/run/transfer").unwrap();
 }
@@ -377,7 +370,7 @@ fn bring_up_can_be_interrupted(host: &Host) {
     secure_closes_what_is_open(host);
     a_failed_step_ends_the_procedure(host);
     grants_can_be_interrupted(host);
-    host.run(["pkill", "-KILL", "-x", "mariadbd"]).unwrap();
+    Fault::Kill("mariadbd".into()).inject(host).unwrap();
     while host.process("mariadbd").is_some() {
         std::thread::yield_now();
     }

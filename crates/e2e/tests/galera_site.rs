@@ -4,6 +4,7 @@ use crate::common;
 
 use std::time::{Duration, Instant};
 
+use quorate_e2e::Fault;
 use quorate_e2e::Judge;
 use quorate_e2e::galera::{CONTROLLERS, Services, Site};
 use quorate_e2e::saved::wait_healthy;
@@ -128,7 +129,9 @@ fn survives_the_writers_host(lab: &Lab, site: &Site<'_>) {
         .unwrap();
     let writer = site.sql("SELECT @@hostname").unwrap();
     lab.slow_boots().unwrap();
-    lab.host(writer.trim()).unwrap().power_off().unwrap();
+    Fault::PowerOff
+        .inject(lab.host(writer.trim()).unwrap())
+        .unwrap();
     let deadline = Instant::now() + Duration::from_secs(180);
     while let Err(error) = site.sql("REPLACE INTO rows_written (n) VALUES (8)") {
         assert!(

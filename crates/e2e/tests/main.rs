@@ -3,7 +3,6 @@
 mod applications;
 mod client;
 mod clients;
-mod cluster;
 mod common;
 mod database_site;
 mod first_site;
@@ -14,6 +13,5 @@ mod native_agents;
 mod promotable;
 mod rabbitmq;
 mod readme;
-mod saved_sites;
 mod served;
 mod watchdog;

@@ -8,6 +8,7 @@ use std::process::{Child, Command, Stdio};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use quorate_e2e::Fault;
 use quorate_e2e::cluster::{Cluster, Quorate};
 use quorate_e2e::rabbitmq::{CONTROLLERS, fencing};
 use quorate_lab::{Host, Lab, LabOptions};
@@ -153,7 +154,7 @@ fn tokens_survive_a_controller() {
     // The variant that the document rejected: all caches in a list.
     let list = Client::start(stays, &["controller01:11211", "controller02:11211"]);
     let (own_before, list_before) = (own.lines().len(), list.lines().len());
-    lost.power_off().unwrap();
+    Fault::PowerOff.inject(lost).unwrap();
     own.wait(|lines| lines.len() > own_before + 400);
     let bad: Vec<String> = own.lines()[1..]
         .iter()

@@ -9,7 +9,7 @@ use std::path::Path;
 use quorate_e2e::cluster::Quorate;
 use quorate_e2e::rabbitmq::{self, Agent, CONTROLLERS, Policy, Setup};
 use quorate_e2e::scenario::rabbitmq::RabbitmqScenario;
-use quorate_e2e::{Fault, Scenario};
+use quorate_e2e::{Scenario, SiteKind};
 use quorate_lab::{Lab, LabOptions};
 
 use common::program;
@@ -67,14 +67,7 @@ fn brokers_survive_a_host() {
         + "clone cl-events rabbitmq-port-blocker\n";
     let cluster = Quorate::form(&lab, &CONTROLLERS, 2000, &text).unwrap();
     let mut scenario = RabbitmqScenario::start(&lab, &cluster, setup).unwrap();
-    let result = scenario
-        .run(Fault::PromotedHostLost, &mut |text| {
-            eprintln!("{text}");
-        })
-        .unwrap();
-    eprintln!("{result:?}");
-    assert_eq!(result.problems, Vec::<String>::new());
-    assert_eq!(result.lost_rows, 0);
+    let result = scenario.pass(SiteKind::DebianRabbitmq, "promoted-host-lost");
     assert_ne!(result.active_before, result.active_after);
     events_reached_the_script(&lab, &result.active_before);
     // The cookie is in the broker's file, and where the cluster is shown it is not.
@@ -169,13 +162,6 @@ fn equal_brokers_survive_one() {
     let text = rabbitmq::configuration(lab.hosts(), setup);
     let cluster = Quorate::form(&lab, &CONTROLLERS, 2000, &text).unwrap();
     let mut scenario = RabbitmqScenario::start(&lab, &cluster, setup).unwrap();
-    let result = scenario
-        .run(Fault::PromotedBrokerKilled, &mut |text| {
-            eprintln!("{text}");
-        })
-        .unwrap();
-    eprintln!("{result:?}");
-    assert_eq!(result.problems, Vec::<String>::new());
+    scenario.pass(SiteKind::DebianRabbitmq, "promoted-broker-killed");
     assert!(scenario.acknowledged() > 0);
-    assert_eq!(result.lost_rows, 0);
 }

@@ -137,7 +137,13 @@ impl Cable<'_> {
         cgroup::kill(&cgroup)?;
         cgroup::remove(&cgroup);
         match done {
-            Err(error) if self.exists() => Err(error),
+            // A host that is booting may have made its port since.
+            Err(_) if self.exists() => {
+                run(self
+                    .ip()
+                    .args(["link", "set", &self.port, "master", &self.bridge]))
+                .map(drop)
+            }
             _ => Ok(()),
         }
     }

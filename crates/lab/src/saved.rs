@@ -14,6 +14,7 @@ use crate::host::Host;
 use crate::lab::{Lab, LabOptions};
 use crate::layout::check_name;
 use crate::run::{command, run};
+use crate::vm;
 use crate::zone::{self, Zones};
 
 const MANIFEST: &str = "saved.json";
@@ -21,7 +22,7 @@ const MANIFEST: &str = "saved.json";
 const FILES: &str = "files";
 const DISK: &str = "disk.img";
 /// Files of a lab's directory that each lab writes for itself.
-const NOT_SAVED: [&str; 8] = [
+const NOT_SAVED: [&str; 10] = [
     "distribution",
     "host-power",
     "hosts",
@@ -29,6 +30,8 @@ const NOT_SAVED: [&str; 8] = [
     "owner",
     "preinstalled",
     "slow-boots",
+    "ssh_config",
+    "vm-boot",
     zone::FILE,
 ];
 /// Longer than a node takes to stop its resources.
@@ -46,7 +49,20 @@ struct Manifest {
     preinstalled: Vec<String>,
     #[serde(default)]
     zones: Zones,
+    /// What the disks of virtual machines hold the changes to.
+    #[serde(default)]
+    vm_image: Option<PathBuf>,
     tag: String,
+}
+
+impl Manifest {
+    /// The files of a host's directory that are saved. Each host has the first.
+    fn disks(&self) -> &'static [&'static str] {
+        match self.vm_image {
+            Some(_) => &["root.qcow2", "boot.img", vm::LOCAL_IMAGE],
+            None => &[DISK],
+        }
+    }
 }
 
 /// A saved lab in the cache.
@@ -95,9 +111,6 @@ impl Saved {
     /// `tag` is any text by which the caller later tells whether it is current.
     pub fn create(lab: &Lab, name: &str, tag: &str) -> Result<Self, LabError> {
         check_name(name)?;
-        if lab.array().is_some() {
-            return Err(refused("a lab of virtual machines cannot be saved"));
-        }
         let distribution = lab.distribution()?.map(|it| {
             it.fingerprint(&lab.preinstalled())
                 .map(|print| (it.name, print))
@@ -107,6 +120,7 @@ impl Saved {
             distribution: distribution.transpose()?,
             preinstalled: lab.preinstalled(),
             zones: Zones::read(lab.layout())?,
+            vm_image: lab.array().map(|_| vm::image()).transpose()?,
             tag: tag.to_owned(),
         };
         shut_down(lab)?;
@@ -120,9 +134,17 @@ impl Saved {
                 entry.file_name(),
                 partial.join(FILES).join(entry.file_name()),
             );
-            if manifest.hosts.iter().any(|host| file == **host) {
+            let disks: &[&str] = match manifest.hosts.iter().any(|host| file == **host) {
+                true => manifest.disks(),
+                false if file == vm::ARRAY => &vm::SHARED_IMAGES,
+                false => &[],
+            };
+            if !disks.is_empty() {
                 create_private(&to)?;
-                copy(&entry.path().join(DISK), &to.join(DISK))?;
+                // A witness has no disk for DRBD.
+                for disk in disks.iter().filter(|disk| entry.path().join(disk).exists()) {
+                    copy(&entry.path().join(disk), &to.join(disk))?;
+                }
             } else if NOT_SAVED.iter().all(|own| file != *own)
                 && !file.to_string_lossy().starts_with(zone::DIRECTORY_PREFIX)
             {
@@ -165,9 +187,20 @@ impl Saved {
         };
         let manifest: Manifest = serde_json::from_str(&text)
             .map_err(|error| unusable(&format!("{MANIFEST} is damaged ({error})")))?;
-        let lacks_disk = |host: &&String| !directory.join(FILES).join(host).join(DISK).exists();
+        let lacks_disk = |host: &&String| {
+            !directory
+                .join(FILES)
+                .join(host)
+                .join(manifest.disks()[0])
+                .exists()
+        };
         if let Some(host) = manifest.hosts.iter().find(lacks_disk) {
             return Err(unusable(&format!("the disk of {host} is missing")));
+        }
+        if let Some(image) = &manifest.vm_image
+            && vm::image()? != *image
+        {
+            return Err(unusable("the image of the virtual machines has changed"));
         }
         if let Some((name, fingerprint)) = &manifest.distribution
             && Distribution::ensure(name)?.fingerprint(&manifest.preinstalled)? != *fingerprint
@@ -194,7 +227,8 @@ impl Saved {
         &self.manifest.tag
     }
 
-    /// Makes a lab from it and boots that. The hosts and their distribution are the saved ones; the programs in `options.install` replace theirs.
+    /// Makes a lab from it and boots that. The hosts and their distribution are the saved ones; the programs in `options.install` replace
+    /// theirs, except in virtual machines.
     pub fn restore(&self, options: &LabOptions) -> Result<Lab, LabError> {
         let empty = LabOptions {
             hosts: self.manifest.hosts.clone(),
@@ -202,13 +236,13 @@ impl Saved {
             install: Vec::new(),
             preinstalled: self.manifest.preinstalled.clone(),
             zones: self.manifest.zones.clone(),
-            is_vm: false,
+            is_vm: self.manifest.vm_image.is_some(),
             ..options.clone()
         };
         Lab::up_with(&empty, |lab| {
             let _lock = lock_cache()?;
             copy(&self.directory.join(FILES), &lab.dir())?;
-            for host in lab.hosts() {
+            for host in lab.hosts().iter().filter(|host| !host.is_vm()) {
                 for (inside, from) in &options.install {
                     let mut install = command(["unshare", "--mount", "sh", "-c", INSTALL, "sh"]);
                     run(install.args([&host.dir(), from, inside]))?;
@@ -224,6 +258,13 @@ fn shut_down(lab: &Lab) -> Result<(), LabError> {
     lab.heal()?;
     let deadline = Instant::now() + SHUTDOWN_MAX;
     let mut signalled = Vec::new();
+    for host in lab.hosts().iter().filter(|host| host.is_vm()) {
+        // The connection may end before the command does. A machine that stays on is reported below.
+        let _ = (host.powered()?).then(|| {
+            host.wait_init()
+                .and_then(|()| host.output(["systemctl", "poweroff", "--no-block"]))
+        });
+    }
     loop {
         let running = Vec::from_iter(lab.hosts().iter().filter(|it| it.powered().unwrap_or(true)));
         let Some(first) = running.first() else {
@@ -238,8 +279,10 @@ fn shut_down(lab: &Lab) -> Result<(), LabError> {
         }
         // A host that is booting gets the signal when its systemd can take it.
         let is_ready = |host: &&Host| {
-            host.path("/run/systemd/private")
-                .is_ok_and(|it| it.exists())
+            !host.is_vm()
+                && host
+                    .path("/run/systemd/private")
+                    .is_ok_and(|it| it.exists())
         };
         for host in running.into_iter().filter(is_ready) {
             if !signalled.contains(&host.init()) && host.shut_down().is_ok() {

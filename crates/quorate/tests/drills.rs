@@ -3,6 +3,7 @@
 use std::process::Command;
 use std::time::{Duration, Instant};
 
+use quorate_e2e::Scenario;
 use quorate_e2e::cluster::{Cluster, Quorate};
 use quorate_e2e::database;
 use quorate_e2e::scenario::mysql::{Fencing, MysqlScenario, SERVERS, WITNESS, configuration};

@@ -4,6 +4,7 @@ mod slow {
     use std::path::Path;
     use std::process::Command;
 
+    use quorate_e2e::Scenario;
     use quorate_e2e::cluster::Peer;
     use quorate_e2e::database;
     use quorate_e2e::scenario::mysql::{Fencing, MysqlScenario, SERVERS, configuration};

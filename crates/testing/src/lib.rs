@@ -5,6 +5,7 @@
 
 pub mod cargo;
 pub mod packages;
+pub mod results;
 
 use std::fmt::Display;
 use std::fs;

@@ -66,6 +66,8 @@ pub fn lints(tally: &mut Tally) {
         "crates/site",
         "crates/e2e/assets/applications",
         "crates/e2e/assets/drivers",
+        "crates/e2e/assets/faults.sh",
+        "crates/e2e/assets/host.sh",
         "crates/lab/assets/check-machine.sh",
         "-name",
         "*.sh",

@@ -1,19 +1,17 @@
-//! The labels of `cargo xtask e2e`: everything that needs lab hosts, or is too slow for `cargo xtask test`.
+//! The labels of `cargo xtask e2e`: the Rust tests that need lab hosts or are too slow for `cargo xtask test`, and some tasks.
 
 use crate::install::{self, GALERA, LAB, MYSQL, PEER, RABBITMQ, SITE, TESTS, UP, VM};
+use crate::keys::Part;
 use crate::runner::Test;
 
 const BROWSER: &[&str] = &["chromium", "fonts-dejavu-core"];
 
-/// A test belongs to the first label that matches it. Each `site-` label saves the site that the labels after it restore.
+/// A test belongs to the first label that matches it.
 #[rustfmt::skip]
 pub const ALL: &[Label] = &[
     tests("lab", "The lab itself, systemd units, drains and reboots",
         &[LAB, MYSQL, UP, &["iputils-ping"]], &["lab/", "agents/systemd::units_of_a_real", "e2e/client::", "e2e/clients::"]),
-    task("mysql", "Ten faults of MariaDB on a shared disk", "demo"),
-    task("mysql-pair", "The same without a witness", "demo --two-node"),
-    tests("drills", "Drills, and the Debian package by its guide", &[LAB, MYSQL], &["e2e/cluster::", "quorate/drills::", "e2e/readme::"]),
-    tests("site-database", "Builds, saves and restores a database site", &[LAB, SITE], &["e2e/saved_sites::the_database"]),
+    tests("drills", "Drills, and the Debian package by its guide", &[LAB, MYSQL], &["quorate/drills::", "e2e/readme::"]),
     tests("first-site", "The README's site: an import, a lost host, a dropped table", &[LAB, SITE], &["e2e/first_site::"]),
     tests("database-operations", "A new account, a reboot, an update and a rebuild", &[LAB, SITE], &["e2e/database_site::a_"]),
     tests("database-accounts", "Changed accounts, scheduled events, and a failing switchover", &[LAB, SITE], &["e2e/served::database::accounts"]),
@@ -42,33 +40,13 @@ pub const ALL: &[Label] = &[
     tests("backup-seeds", "The same on MariaDB 11.8", &[LAB, SITE], &["two_hundred_seeds_on_debian_13"]),
     tests("backup-stores", "S3, and backups of version 1.0.0", &[TESTS, &["rclone"]], &["quorate/database::slow::"]).preparing(install::ensure_s3_server),
     tests("up-waits", "A state transfer of over 30 minutes, on a faster clock", &[LAB, SITE, &["libfaketime"]], &["e2e/served::waits::"]),
-    task("galera", "Twelve faults of the database site", "demo --galera --saved"),
-    task("galera-more", "Its switchover, freezes, splits and full outages",
-        "demo --galera --saved --fault switchover,server-frozen,host-frozen,both-servers-killed,all-killed,arbitrator-killed,supervisor-killed,galera-split,donor-lost"),
     tests("galera-days", "Locks, migrations and manual changes on that site", &[LAB, SITE], &["e2e/native_agents::slow::ordinary_days::"]),
     tests("galera-evictions", "A hundred evictions and rejoins", &[LAB, SITE], &["e2e/native_agents::slow::an_evicted_server"]),
     tests("galera-agents", "Bootstrap, routes and the OCF interface", &[LAB, SITE], &["e2e/native_agents::slow::"]),
-    tests("served-address", "A pulled cable, a hung proxy, the firewall and a wrong clock", &[LAB, SITE, &["libfaketime"]], &["e2e/served::address::"]),
-    tests("hardware", "Pulled cords and cables, and a late boot", &[LAB, SITE, &["python3"]], &["e2e/served::hardware::a_database_site_with_"]),
-    tests("hardware-unfenced", "The same without fence devices", &[LAB, SITE, &["python3"]], &["e2e/served::hardware::a_database_site_without_"]),
-    tests("leases", "Hosts that outlive their lease, and what must not end one", &[LAB, SITE, &["python3"]], &["e2e/served::leases::"]),
-    tests("galera-survivor", "The last of two servers, with and without all rows", &[LAB, SITE], &["e2e/served::survivor::"]),
-    tests("site-keystone", "Builds, saves and restores a site with Keystone", &[LAB, SITE], &["e2e/saved_sites::the_keystone"]),
-    tests("hardware-keystone", "The hardware faults on that site", &[LAB, SITE, &["python3"]], &["e2e/served::hardware::"]),
-    tests("served-load", "Ten minutes on saturated cores", &[LAB, SITE], &["e2e/served::services::ten_minutes"]),
-    tests("served-services", "Hung services, and a broker's alarm", &[LAB, SITE], &["e2e/served::services::"]),
+    tests("served-services", "A slow API, and incidents that survive a power cut", &[LAB, SITE], &["e2e/served::services::"]),
     tests("served-hangs", "Each process of a controller hangs", &[LAB, SITE], &["e2e/served::hangs::"]),
     task("backup", "Backups through failovers, a restore, and a lost site", "demo --backup --saved"),
     tests("console-site", "That site, operated from the web page", &[LAB, SITE, BROWSER], &["quorate/cluster::console::slow::site::"]),
-    tests("site-openstack", "Builds, saves and restores a cloud", &[LAB, SITE], &["e2e/saved_sites::the_openstack"]),
-    task("openstack-power", "The cloud loses each host", "demo --openstack --saved --fault c1-power-loss,c2-power-loss,t1-power-loss"),
-    task("openstack-outages", "A partition, and a reset of all hosts", "demo --openstack --saved --fault partition,all-reset"),
-    task("openstack-database", "Faults of the cloud's database",
-        "demo --openstack --saved --fault database-killed,reload-switchover,disk-full,disk-hung,files-lost"),
-    task("openstack-brokers", "Faults of its brokers", "demo --openstack --saved --fault broker-killed,brokers-split,broker-stuck"),
-    task("openstack-tls", "Renewed certificates, and a new CA", "demo --openstack --saved --fault renewal,ca-rotation"),
-    task("openstack-update", "A rolling update of its packages", "demo --openstack --saved --fault update"),
-    task("openstack-planned", "Standby and reboots", "demo --openstack --saved --fault standby,reboot,clean-reboot"),
     tests("openstack-calls", "Standby and a reboot while servers are built", &[LAB, SITE], &["e2e/served::neighbours::planned"]),
     tests("openstack-tempest", "Tempest for identity, images, flavors and keypairs", &[LAB, SITE], &["e2e/served::neighbours::tempest"]),
     tests("openstack-cinder", "Cinder by the guide, and calls between services", &[LAB, SITE], &["e2e/served::neighbours::"]),
@@ -77,9 +55,6 @@ pub const ALL: &[Label] = &[
     tests("up-hosts", "Hosts that are locked, in standby, down or reinstalled", &[LAB, SITE], &["e2e/served::plans::"]),
     tests("up-life", "Hosts are added, replaced and retired; secrets rotate", &[LAB, SITE], &["e2e/served::life::a_site_on_debian_13"]),
     tests("up-life-12", "The same on Debian 12", &[LAB, SITE], &["e2e/served::life::a_site_on_debian_12"]),
-    tests("served-queues", "Queues that lose a leader or a replica, and an edited file", &[LAB, SITE], &["e2e/served::load::a_queue"]),
-    tests("served-broker-data", "A broker loses its cookie, or all its files", &[LAB, SITE], &["e2e/served::broker_data::"]),
-    tests("served-broker-faults", "A broker stays split off, or delivers nothing", &[LAB, SITE], &["e2e/served::broker_faults::"]),
     tests("served-applier", "A large transaction", &[LAB, SITE], &["e2e/served::load::a_large"]),
     tests("served-overload", "Keystone's caches, and overload of an API and the database", &[LAB, SITE], &["e2e/served::load::"]),
     tests("up-brokers", "The brokers' majority, and a member that is gone", &[LAB, SITE], &["e2e/served::life::"]),
@@ -91,6 +66,7 @@ pub const ALL: &[Label] = &[
     tests("up-ipv6", "IPv6, names with dots, and Redfish", &[LAB, SITE, &["openssl", "python3"]], &["quorate/site::slow::todays_systems::"]),
     tests("upgrade-cluster", "Running clusters of earlier releases", &[TESTS], &["quorate/cluster::upgrade::slow::"]),
     tests("upgrade-site", "A site of an earlier release, on Debian 12, and its move to TLS", &[LAB, SITE], &["quorate/site::slow::upgrade::"]),
+    tests("upgrade-last", "A site of the last release, under the outside judge", &[LAB, SITE, &["python3"]], &["e2e/served::upgrade::a_site_of_the_last"]).in_gate(),
     tests("upgrade-served", "A site of version 1.0.0, under the outside judge", &[LAB, SITE], &["e2e/served::upgrade::"]),
     tests("adoption", "Taking over from a running Pacemaker",
         &[LAB, MYSQL, UP, PEER], &["quorate/site::slow::adoption::", "quorate/guides::slow::the_migration_guide"]),
@@ -103,21 +79,11 @@ pub const ALL: &[Label] = &[
     tests("stock-galera", "Galera with Debian's agents", &[LAB, MYSQL, GALERA], &["e2e/galera::"]),
     tests("stock-rabbitmq", "RabbitMQ and Memcached with Debian's agents",
         &[LAB, RABBITMQ, &["python3-pip"]], &["e2e/rabbitmq::", "e2e/memcached::"]).preparing(install::ensure_token_client),
-    task("stock-rabbitmq-faults", "Mirrored queues lose brokers and hosts",
-        "demo --rabbitmq --fault promoted-broker-killed,other-broker-killed,promoted-host-lost,other-host-lost"),
-    task("stock-rabbitmq-splits", "They are partitioned and reset", "demo --rabbitmq --fault promoted-host-cut-off,network-between,all-reset"),
     tests("promotable", "Promotable clones beside Pacemaker, and PostgreSQL",
         &[LAB, MYSQL, PEER, &["postgresql", "resource-agents-paf"]], &["e2e/promotable::"]),
     tests("vm-watchdog", "A real watchdog", &[VM], &["e2e/watchdog::"]),
     tests("vm-backups", "A restore and a rebuild on shared disks", &[VM], &["e2e/database_site::on_shared"]),
     tests("vm-import", "A database moves onto shared disks", &[VM, MYSQL], &["e2e/database_site::onto_shared"]),
-    task("vm-storage", "Reboots and resets with LVM and multipath", "demo --storage --fault both-rebooted,reboot,reset-by-peer,reset-in-return"),
-    task("vm-paths", "Lost links and paths, and a grown volume", "demo --storage --fault all-links-lost,one-path-lost,all-paths-lost,volume-grown"),
-    task("vm-fencing", "Reservations, SBD and the watchdog",
-        "demo --storage --fault reservations-after-bmc,reservations,sbd,sbd-after-bmc,frozen-daemon"),
-    task("vm-cord", "A pulled cable and cord, and a failed SBD write", "demo --storage --fault service-cable,power-cord,sbd-write-fails"),
-    task("vm-drbd", "Debian's older agents, and DRBD", "demo --storage --fault older-agents,drbd-power-loss,drbd-stale-replica"),
-    task("vm-pair", "Two servers with SBD", "demo --storage --two-node"),
     tests("models",
         "The longest model searches", &[], &["search::nor_has_it_two_when_one_of_them_dies",
         "search::from_three_voters_to_a_survivor_that_leads_alone_nothing_is_lost",
@@ -140,6 +106,33 @@ pub const ALL: &[Label] = &[
         "a_double_mount_is_noticed",
         "model/crmsh_cases::"]),
     task("seeds", "Fresh simulator seeds for two minutes", "sim --fresh 1000 --minutes 2 --grave"),
+    task("soak", "Fifteen minutes of drawn faults and actions on the database site", "soak --minutes 15 --seed 1").in_gate(),
+    task("soak-cloud", "An hour of them on the cloud", "soak --site openstack --minutes 60 --seed 1"),
+];
+
+/// By site, the former labels whose names now run its cases.
+#[rustfmt::skip]
+pub const RETIRED: &[(&str, &[&str])] = &[
+    ("shared-disk", &["mysql"]),
+    ("shared-disk-pair", &["mysql-pair"]),
+    ("database", &["site-database", "galera", "galera-more", "served-address", "hardware"]),
+    ("database-unfenced", &["hardware-unfenced", "leases", "galera-survivor"]),
+    ("keystone", &["site-keystone", "hardware-keystone", "served-load", "served-queues", "served-broker-data", "served-broker-faults"]),
+    ("openstack", &["site-openstack", "openstack-power", "openstack-outages", "openstack-database", "openstack-brokers", "openstack-tls", "openstack-update", "openstack-planned"]),
+    ("debian-rabbitmq", &["stock-rabbitmq-faults", "stock-rabbitmq-splits"]),
+    ("vm", &["vm-storage", "vm-paths", "vm-fencing", "vm-cord", "vm-drbd"]),
+];
+
+/// The labels whose tests read pages of the manual.
+const READ_THE_MANUAL: [&str; 8] = [
+    "adoption",
+    "backup-stores",
+    "drills",
+    "guides",
+    "guides-site",
+    "openstack-cinder",
+    "server-suite",
+    "server-suite-12",
 ];
 
 /// What `verify` runs before the labels, and records like them.
@@ -148,7 +141,8 @@ pub const CHECKS: &[Label] = &[
         "ci",
         "The default tests, lints, seeds and model searches",
         "test --strict --checks",
-    ),
+    )
+    .in_gate(),
     task(
         "release",
         "API documentation, fuzz targets and licences",
@@ -160,6 +154,8 @@ pub const CHECKS: &[Label] = &[
 pub struct Label {
     pub name: &'static str,
     pub about: &'static str,
+    /// Whether `cargo xtask verify` runs it.
+    pub is_in_gate: bool,
     pub packages: &'static [&'static [&'static str]],
     /// Installs what Debian does not have.
     pub prepare: fn(),
@@ -178,6 +174,7 @@ const fn tests(
     Label {
         name,
         about,
+        is_in_gate: false,
         packages,
         prepare: || (),
         patterns,
@@ -197,8 +194,31 @@ impl Label {
         Self { prepare, ..self }
     }
 
-    pub fn has_virtual_machines(&self) -> bool {
-        self.name.starts_with("vm-")
+    const fn in_gate(self) -> Self {
+        Self {
+            is_in_gate: true,
+            ..self
+        }
+    }
+
+    /// Whether the optimized build can replace the program that it runs on lab hosts.
+    pub fn takes_any_program(&self) -> bool {
+        match self.task {
+            Some(line) => line.starts_with("demo") || line.starts_with("soak"),
+            None => self.patterns.iter().all(|it| it.starts_with("e2e/")),
+        }
+    }
+
+    /// Whether its result depends on that, beside the program and the harness.
+    pub fn reads(&self, part: Part<'_>) -> bool {
+        let may_match =
+            |pattern: &str, own: &str| pattern.split_once('/').is_none_or(|(name, _)| name == own);
+        CHECKS.iter().any(|check| check.name == self.name)
+            || match part {
+                Part::Tests(own) => self.patterns.iter().any(|pattern| may_match(pattern, own)),
+                Part::Manual => READ_THE_MANUAL.contains(&self.name),
+                _ => false,
+            }
     }
 }
 

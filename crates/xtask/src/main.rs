@@ -7,9 +7,10 @@ mod conformance;
 mod e2e;
 mod fuzz;
 mod install;
+mod jobs;
+mod keys;
 mod labels;
 mod package;
-mod results;
 mod runner;
 mod sim;
 mod step;
@@ -27,10 +28,12 @@ use quorate_testing::cargo::cargo;
 #[derive(Debug, Parser)]
 #[command(name = "xtask", bin_name = "cargo xtask")]
 enum Task {
-    /// A database that survives its machine: ten faults, one after the other.
+    /// A database site with WordPress: a switchover, a crash, a pulled power cord, and a restored table.
     Demo(Passed),
-    /// Random faults from the demo's list, for as long as it is told.
+    /// Random faults and an operator's actions, for as long as it is told.
     Soak(Passed),
+    /// Lists the cases, the faults and the steps.
+    Cases(Passed),
     /// Measurements; no tests.
     Bench(Passed),
     /// Compare the scheduler with recorded decisions of Pacemaker.
@@ -43,10 +46,10 @@ enum Task {
     AgentTools,
     /// The tests for every change; installs what they need first (as root).
     Test(test::Test),
-    /// The tests and demos on lab hosts, and the slow tests, by label.
+    /// Cases and labels by name: what needs lab hosts, or is slow.
     E2e(e2e::E2e),
-    /// Every check and label that has not passed on these sources yet. It can be stopped and resumed.
-    Verify,
+    /// The gate: what has not passed on these sources yet. It can be stopped and resumed.
+    Verify(e2e::Verify),
     /// The API documentation, the dependencies' licences and the fuzz targets.
     ReleaseChecks,
     /// Installs what the demo and the tests need: Debian packages, and a client from PyPI.
@@ -115,7 +118,8 @@ fn main() -> ExitCode {
         Task::AgentTools => agent_tools::run(),
         Task::Test(test) => test.run(),
         Task::E2e(e2e) => e2e.run(),
-        Task::Verify => e2e::verify(),
+        Task::Verify(verify) => verify.run(),
+        Task::Cases(cases) => cases.run("cases"),
         Task::ReleaseChecks => {
             let mut tally = tally::Tally::default();
             checks::release(&mut tally);

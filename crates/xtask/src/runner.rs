@@ -129,6 +129,8 @@ pub struct Runner {
     pub hung_after_minutes: u64,
     /// Gets a file with each test's output.
     pub logs: PathBuf,
+    /// For each test's environment.
+    pub variable: Option<(&'static str, std::ffi::OsString)>,
 }
 
 impl Runner {
@@ -138,6 +140,7 @@ impl Runner {
             jobs: (std::thread::available_parallelism().map_or(1, usize::from) * 2).min(16),
             hung_after_minutes: 10,
             logs: target().join("test-logs"),
+            variable: None,
         }
     }
 
@@ -163,7 +166,9 @@ impl Runner {
             .current_dir(&test.directory)
             .env("CARGO_MANIFEST_DIR", &test.directory);
         // Otherwise each snapshot test runs `cargo metadata`.
-        command.env("INSTA_WORKSPACE_ROOT", workspace());
+        command
+            .env("INSTA_WORKSPACE_ROOT", workspace())
+            .envs(self.variable.clone());
         let began = Instant::now();
         let (has_succeeded, output) = logged(&mut command, &log);
         let (took, mut tally) = (began.elapsed(), tally.lock().expect("no job panics"));

@@ -32,7 +32,7 @@ pub struct Test {
     /// Fail a test that is skipped because it lacks a program or a privilege.
     #[arg(long)]
     strict: bool,
-    /// Also run what --checks adds, and every label of `e2e`. That takes hours.
+    /// Also run what --checks adds, and every case and label of `e2e`. That takes hours.
     #[arg(long, conflicts_with = "filter")]
     all: bool,
     /// Also run the format check, the lints, the simulator's seeds and the model searches.
@@ -105,7 +105,9 @@ impl Test {
             );
         }
         if self.all {
-            e2e::run(&Vec::from_iter(labels::ALL), None, tally)?;
+            let mut jobs = crate::jobs::Job::all()?;
+            jobs.retain(|job| labels::CHECKS.iter().all(|check| check.name != job.name));
+            e2e::run(&jobs, None, tally)?;
         }
         Ok(())
     }

@@ -11,8 +11,9 @@ use quorate_lab::{Host, Lab, LabError, VIRTUAL_ADDRESS};
 use serde_json::{Value, json};
 
 use super::risk::{self, Watch};
+use crate::Fault;
 use crate::client::Client;
-use crate::driver::{FaultResult, Mark, Played, figures};
+use crate::driver::{FaultResult, Hosts, Mark, Played, Request, figures};
 use crate::galera::{self, CONTROLLERS, Services, Site, TIEBREAKER};
 use crate::wait::{failure, until};
 
@@ -27,13 +28,7 @@ const VHOST: &str = "made-by-hand";
 
 /// What a run is given.
 pub struct Demo<'a> {
-    pub name: &'a str,
-    pub program: &'a Path,
-    pub detection_ms: u64,
-    /// The first site is restored, not built.
-    pub is_saved: bool,
-    pub keeps_lab: bool,
-    pub distribution: Option<String>,
+    pub(crate) request: &'a Request,
     pub say: &'a dyn Fn(&str),
 }
 
@@ -151,12 +146,17 @@ impl Demo<'_> {
     /// Runs it as far as it comes.
     pub fn play(&self) -> Played {
         let mut played = Played::default();
-        let copy = std::env::temp_dir().join(format!("quorate-{}-destination", self.name));
-        let mut hosts = Site::hosts(self.name);
-        hosts.distribution = self.distribution.clone().or(hosts.distribution);
+        let copy = std::env::temp_dir().join(format!("quorate-{}-destination", self.request.name));
+        let mut hosts = Site::hosts(&self.request.name);
+        hosts.distribution = self.request.distribution.clone().or(hosts.distribution);
         let hosts = crate::saved::with_openstack(&hosts);
-        let first = match self.is_saved {
-            true => Site::restore(&hosts, self.program, Services::Keystone, self.detection_ms),
+        let first = match self.request.hosts == Hosts::Saved {
+            true => Site::restore(
+                &hosts,
+                &self.request.program,
+                Services::Keystone,
+                self.request.detection_ms,
+            ),
             false => Lab::up(&hosts),
         };
         let remains =
@@ -178,7 +178,7 @@ impl Demo<'_> {
     ) -> Result<T, LabError> {
         let result = work(&lab);
         // A lab that is kept is replaced by the next one of its name.
-        if self.keeps_lab {
+        if self.request.keeps_lab {
             lab.keep()?;
         }
         result
@@ -211,10 +211,10 @@ impl Demo<'_> {
     }
 
     fn first_site(&self, lab: &Lab, copy: &Path, played: &mut Played) -> Result<Remains, LabError> {
-        let site = Site::open(lab, self.program)?;
-        if !self.is_saved {
+        let site = Site::open(lab, &self.request.program)?;
+        if self.request.hosts != Hosts::Saved {
             (self.say)("quorate up site.toml");
-            site.write(Services::Keystone, self.detection_ms)?;
+            site.write(Services::Keystone, self.request.detection_ms)?;
             site.up()?;
         }
         until("Keystone answers", PATIENCE, 1000, || {
@@ -223,7 +223,7 @@ impl Demo<'_> {
         let token = issue_token(&site)?;
         let [writer, _] = wait_healthy(lab)?;
         writer.run(["rabbitmqctl", "-q", "add_vhost", VHOST])?;
-        let judge = crate::Judge::start(lab, self.program)?;
+        let judge = crate::Judge::start(lab, &self.request.program)?;
         let acknowledged = self.under_load(lab, &site, played)?;
         if let Some(breach) = judge.breaches().pop() {
             return Err(failure(breach));
@@ -256,7 +256,7 @@ impl Demo<'_> {
         let _ = std::fs::remove_dir_all(copy);
         CONTROLLERS
             .iter()
-            .try_for_each(|name| lab.host(name)?.power_off())?;
+            .try_for_each(|name| Fault::PowerOff.inject(lab.host(name)?))?;
         run(command(["cp", "-r"])
             .arg(lab.host(TIEBREAKER)?.path(DESTINATION)?)
             .arg(copy))?;
@@ -304,7 +304,7 @@ impl Demo<'_> {
                     writer.run(["quorate", "--yes", "clear", "cl-galera"])?;
                     result.joined.push(format!("{} by SST", other.name()));
                 }
-                _ => writer.power_off()?,
+                _ => Fault::PowerOff.inject(writer)?,
             }
             until("the client is served", PATIENCE, 0, || {
                 Ok(client.wait_success(Instant::now(), BETWEEN))
@@ -313,9 +313,7 @@ impl Demo<'_> {
                 writer.powered()
             })?;
             wait_healthy(lab)?;
-            result.outage_s = client
-                .longest_outage(began)
-                .map_or(0.0, |it| it.length().as_secs_f64());
+            result.outage_s = client.longest_outage(began).length().as_secs_f64();
             (result.lost_rows, result.fenced) = (client.lost_rows()?.len(), mark.fenced(lab));
             result
                 .problems
@@ -327,7 +325,7 @@ impl Demo<'_> {
         })?;
         client.stop();
         std::thread::sleep(BETWEEN * 2);
-        let acknowledged = client.acknowledged_rows();
+        let acknowledged = client.acknowledgements();
         let rows = watch.finish(&site.workstation.secret("backup.key")?, &acknowledged)?;
         starts.push(Instant::now());
         let index = |at: Instant| rows.partition_point(|row| row.archived < at);
@@ -437,8 +435,8 @@ impl Demo<'_> {
             "all hosts are wiped, and the site is rebuilt",
             first,
         );
-        let site = Site::open(lab, self.program)?;
-        site.write(Services::Keystone, self.detection_ms)?;
+        let site = Site::open(lab, &self.request.program)?;
+        site.write(Services::Keystone, self.request.detection_ms)?;
         (remains.files.iter()).try_for_each(|(name, text)| site.workstation.write(name, text))?;
         site.workstation.render_clients()?;
         run(command(["cp", "-rT"])

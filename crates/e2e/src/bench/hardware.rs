@@ -1,50 +1,39 @@
 //! The hardware faults of `cargo xtask bench galera`: the blueprint's database site, and keepalived on the same hosts.
 
-use std::collections::BTreeMap;
-use std::path::Path;
 use std::time::{Duration, Instant};
 
-use quorate_lab::{BmcMode, Host, Lab, LabError, Link, VIRTUAL_ADDRESS};
+use quorate_lab::{Host, Lab, LabError, VIRTUAL_ADDRESS};
 
-use super::galera::Sample;
+use super::galera::Samples;
 use crate::client::Client;
+use crate::driver::Request;
 use crate::galera::keepalived::{Timers, replace_quorate};
 use crate::galera::{self, Services, Site};
 use crate::scenario::galera::synced;
 use crate::wait::{failure, until};
-use crate::{Workstation, saved};
+use crate::{Case, Fault, Workstation, saved};
 
 const PATIENCE: Duration = Duration::from_secs(120);
 const STEADY: Duration = Duration::from_secs(2);
 const GAP_MAX: Duration = Duration::from_millis(500);
 
-/// A fault of the host that has the address and the writer.
-pub(super) type Fault = (&'static str, fn(&Host) -> Result<(), LabError>);
-
-pub(super) const FAULTS: [Fault; 3] = [
-    ("power-cord", Host::pull_cord),
-    ("frozen-slow-bmc", |host| {
-        host.set_bmc_mode(BmcMode::Sluggish)
-            .and_then(|()| host.freeze())
-    }),
-    ("service-cable", |host| host.cut(Link::Service)),
-];
-
-/// By fault and side.
-pub(super) type Samples = BTreeMap<(&'static str, &'static str), Sample>;
-
-/// Runs the faults on one side: Quorate, or keepalived with these timers.
+/// Injects the cases' faults into the host that has the address and the writer, on one side: Quorate, or keepalived with these timers.
 pub(super) fn measure(
-    (name, program, detection_ms): (&str, &Path, u64),
+    Request {
+        name,
+        program,
+        detection_ms,
+        ..
+    }: &Request,
     (side, peer): (&'static str, Option<Timers>),
-    faults: &[Fault],
+    cases: &[&Case],
     samples: &mut Samples,
 ) -> Result<(), LabError> {
     let lab = Site::restore(
         &Site::hosts(name),
         program,
         Services::Database,
-        detection_ms,
+        *detection_ms,
     )?;
     if let Some(timers) = peer {
         replace_quorate(&lab, &Workstation::open(&lab, program)?, timers)?;
@@ -56,26 +45,25 @@ pub(super) fn measure(
         true => Ok(()),
         false => Err(failure(client.last_error())),
     };
-    for (fault, inject) in faults {
+    for case in cases {
         let holder = settle(&lab, peer.is_none())?;
         wait_served()?;
         lab.slow_boots()?;
         let began = Instant::now();
-        inject(holder)?;
+        case.faults()
+            .try_for_each(|(_, fault)| fault.inject(holder))?;
         std::thread::sleep(STEADY);
         wait_served()?;
-        let outage_s = client
-            .longest_outage(began)
-            .map_or(0.0, |it| it.length().as_secs_f64());
-        eprintln!("  {side}, {fault}: {outage_s:.2} s");
-        let sample = samples.entry((fault, side)).or_default();
+        let outage_s = client.longest_outage(began).length().as_secs_f64();
+        eprintln!("  {side}, {}: {outage_s:.2} s", case.name);
+        let sample = samples.entry((case.name.clone(), side)).or_default();
         sample.outages.push(outage_s);
         sample.lost_rows = client.lost_rows()?.len();
         match peer {
             None => until("the BMC has acted", PATIENCE, 200, || {
                 Ok(holder.init().is_none() || !holder.frozen()?)
             })?,
-            Some(_) if holder.powered()? && holder.frozen()? => holder.power_off()?,
+            Some(_) if holder.powered()? && holder.frozen()? => Fault::PowerOff.inject(holder)?,
             Some(_) => {}
         }
     }

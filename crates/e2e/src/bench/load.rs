@@ -199,7 +199,7 @@ fn outage(site: &Site<'_>, is_cord: bool, rate: Option<f64>) -> Result<f64, LabE
     }
     let began = Instant::now();
     if is_cord {
-        writer.pull_cord()?;
+        crate::Fault::PullCord.inject(writer)?;
     } else {
         drop(writer.run(["quorate", "galera", "switchover"])?);
     }
@@ -214,9 +214,7 @@ fn outage(site: &Site<'_>, is_cord: bool, rate: Option<f64>) -> Result<f64, LabE
     if is_cord {
         writer.plug_cord()?;
     }
-    Ok(client
-        .longest_outage(began)
-        .map_or(0.0, |it| it.length().as_secs_f64()))
+    Ok(client.longest_outage(began).length().as_secs_f64())
 }
 
 /// By host, the memory of its larger units.

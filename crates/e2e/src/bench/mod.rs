@@ -12,7 +12,6 @@ mod sysbench;
 mod up;
 
 use std::path::{Path, PathBuf};
-use std::process::ExitCode;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
@@ -23,11 +22,11 @@ use serde_json::Value;
 use self::footprint::footprint;
 use self::results::{Results, Sample};
 use crate::agents::Agents;
-use crate::cluster::Cluster;
-use crate::driver::{Context, Plan, Scenario};
+use crate::case::Case;
+use crate::driver::{self, Context, Plan, Scenario};
 use crate::program::{Profile, build};
 use crate::scenario::mysql::{Fencing, MysqlPlan, MysqlScenario};
-use crate::wait::describe;
+use crate::wait::{describe, failure};
 
 /// Measurements; no tests.
 #[derive(Debug, Args)]
@@ -112,21 +111,14 @@ enum Who {
 
 impl Bench {
     /// Runs it.
-    pub fn run(&self) -> ExitCode {
-        let done = match &self.what {
+    pub fn run(&self) -> Result<(), String> {
+        match &self.what {
             What::Failover(failover) => failover.measure(),
             What::Galera(galera) => galera.measure(),
             What::Policy(policy) => policy.measure(),
             What::Backup(backup) => backup.measure(),
             What::Load(load) => load.measure(),
             What::Up(up) => up.measure(),
-        };
-        match done {
-            Ok(()) => ExitCode::SUCCESS,
-            Err(error) => {
-                eprintln!("error: {error}");
-                ExitCode::FAILURE
-            }
         }
     }
 }
@@ -189,8 +181,35 @@ impl Failover {
     ) -> Result<(), LabError> {
         let plan = self.plan(who);
         let lab = Lab::up(&plan.lab(&self.name, program))?;
-        let cluster = plan.form(&context(&lab, program, who, self.detection_ms))?;
-        self.run_scenarios(&lab, &*cluster, (who, runs), results)?;
+        let cluster = plan.form(&Context {
+            lab: &lab,
+            program,
+            is_peer: who == Who::Peer,
+            detection_ms: self.detection_ms,
+            say: &|_| {},
+        })?;
+        let mut scenario = MysqlScenario::start(&lab, &*cluster)?;
+        scenario.settle()?;
+        // It takes half a minute at rest, and hardly differs from lab to lab.
+        if lock(results).footprint(who).is_none() {
+            let footprint = footprint(&*cluster);
+            lock(results).set_footprint(who, footprint);
+        }
+        let wanted = SCENARIOS
+            .iter()
+            .enumerate()
+            .filter(|(_, name)| self.is_wanted(name));
+        for (n, name) in (0..runs).flat_map(|_| wanted.clone()) {
+            let case = Case::find(plan.site(), name).map_err(failure)?;
+            let result = driver::run(&mut scenario, &case, &mut |_| ())?;
+            for problem in &result.problems {
+                eprintln!("  {name}: PROBLEM: {problem}");
+            }
+            let sample = Sample::of(&result);
+            eprintln!("  {name}: {}", sample.line());
+            lock(results).add(who, n, sample);
+        }
+        drop(scenario);
         if who == Who::Quorate {
             let latency = latency::measure(&*cluster)?;
             lock(results).set_latency(latency);
@@ -208,61 +227,6 @@ impl Failover {
             },
             ..MysqlPlan::default()
         }
-    }
-
-    fn run_scenarios(
-        &self,
-        lab: &Lab,
-        cluster: &dyn Cluster,
-        (who, runs): (Who, usize),
-        results: &Mutex<Results>,
-    ) -> Result<(), LabError> {
-        let mut scenario = MysqlScenario::start(lab, cluster)?;
-        // It takes half a minute at rest, and hardly differs from lab to lab.
-        if lock(results).footprint(who).is_none() {
-            scenario.settle()?;
-            let footprint = footprint(cluster);
-            lock(results).set_footprint(who, footprint);
-        }
-        let faults = self.plan(who).faults();
-        let scenarios = SCENARIOS.iter().enumerate();
-        let wanted = scenarios.filter(|(_, name)| self.is_wanted(name));
-        for (n, name) in (0..runs).flat_map(|_| wanted.clone()) {
-            let sample = match faults.iter().find(|fault| fault.name() == *name) {
-                Some(&fault) => {
-                    let result = scenario.run(fault, &mut |_| ())?;
-                    for problem in &result.problems {
-                        eprintln!("  {name}: PROBLEM: {problem}");
-                    }
-                    Sample::of(&result)
-                }
-                None => {
-                    let start = scenario.cold_start()?;
-                    Sample {
-                        outage: start.outage_s,
-                        detection: start.phases.detected_s,
-                        fencing: None,
-                        agents: start.agents_s,
-                        own: start.own_s,
-                    }
-                }
-            };
-            eprintln!("  {name}: {}", sample.line());
-            lock(results).add(who, n, sample);
-        }
-        Ok(())
-    }
-}
-
-/// For a set-up that prints nothing.
-fn context<'a>(lab: &'a Lab, program: &'a Path, who: Who, detection_ms: u64) -> Context<'a> {
-    Context {
-        is_judged: false,
-        lab,
-        program,
-        is_peer: who == Who::Peer,
-        detection_ms,
-        say: &|_| {},
     }
 }
 

@@ -5,7 +5,7 @@ mod operator;
 mod peer;
 mod upgrade;
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use quorate_lab::{Host, Lab, LabError, Link};
 
@@ -14,6 +14,7 @@ use self::operator::Operator;
 pub use self::peer::Peer;
 pub(crate) use self::peer::corosync_settings;
 pub use self::upgrade::NEXT_VERSION;
+use crate::wait::{failure, insist};
 
 /// A point of an incident's timeline as the manager recorded it.
 #[derive(Debug, Clone, PartialEq)]
@@ -91,11 +92,12 @@ pub trait Cluster: Sync {
         let is_live = |host: &&Host| host.init().is_some() && !host.frozen().unwrap_or(true);
         self.hosts().iter().filter(is_live).collect()
     }
-    /// Runs a `quorate` command on one live host after the other until it succeeds.
-    fn tell(&self, words: &[&str]) -> Result<(), LabError> {
-        Err(LabError::Client {
-            what: format!("cannot run `{}` under {}", words.join(" "), self.name()),
-        })
+    /// For what only Quorate can do.
+    fn quorate(&self) -> Result<&Quorate<'_>, LabError> {
+        Err(failure(format!(
+            "this step cannot run under {}",
+            self.name()
+        )))
     }
     /// Whether every host is a member in good standing and nothing is in transition; else what is missing.
     fn settled(&self) -> Result<(), String>;
@@ -103,70 +105,16 @@ pub trait Cluster: Sync {
     fn standby(&self, server: &Host) -> Result<(), LabError>;
     /// Lets a server take resources again.
     fn online(&self, server: &Host) -> Result<(), LabError>;
-    /// Stops every resource in order.
-    fn stop_all(&self) -> Result<(), LabError>;
-    /// Starts every resource again.
-    fn start_all(&self) -> Result<(), LabError>;
+    /// Stops every resource in order, or starts them again.
+    fn stop_all(&self, is_stopped: bool) -> Result<(), LabError>;
     /// The host whose daemon decides.
     fn leader(&self) -> Option<String>;
-    /// Kills the deciding daemon of a host, which its service manager starts again.
-    fn kill_daemon(&self, host: &Host) -> Result<(), LabError>;
     /// What the manager recorded since then (Unix seconds).
     fn milestones(&self, since_s: f64) -> Vec<Milestone>;
     /// Agents' calls that ended after the time given (Unix seconds): the last of each kind.
     fn calls_since(&self, since_s: f64) -> Vec<Call>;
-    /// Who has led since then, by its own journal, and in which term. Of the peer that is not asked.
-    fn leaders_since(&self, _since_s: f64) -> Vec<(u64, String)> {
-        Vec::new()
-    }
     /// Names of the processes that the manager itself consists of.
     fn daemons(&self) -> Vec<&'static str>;
-    /// Whether a survivor shows the host as lost and not yet fenced.
-    fn shows_unclean(&self, host: &Host) -> bool;
-    /// How long a node may be silent without being lost.
-    fn detection(&self) -> Duration;
-    /// Applies a changed configuration that moves nothing, by way of that host where it can; it is in force when this returns.
-    fn reconfigure(&self, by: &Host) -> Result<(), LabError>;
-    /// Takes a member out and lets it join as a new one. The peer's members are always the same.
-    fn replace(&self, member: &Host) -> Result<(), LabError> {
-        Err(LabError::Client {
-            what: format!(
-                "cannot replace {}: not supported for this cluster manager",
-                member.name()
-            ),
-        })
-    }
-    /// All other machines are lost for good, with what was on their disks. An operator has this one go on alone, and new
-    /// machines join it. Of the peer nobody asks for that.
-    fn go_on_alone(&self, survivor: &Host) -> Result<(), LabError> {
-        Err(LabError::Client {
-            what: format!(
-                "cannot recover {} as a single node: not supported for this cluster manager",
-                survivor.name()
-            ),
-        })
-    }
-    /// Gives one host after the other another version, as its package does. The peer's stays.
-    fn upgrade(&self) -> Result<(), LabError> {
-        Err(LabError::Client {
-            what: format!("upgrades are not supported for {}", self.name()),
-        })
-    }
-    /// What has failed may be tried again. Of the peer nobody asks for that.
-    fn forget_failures(&self) -> Result<(), LabError> {
-        Err(LabError::Client {
-            what: format!("failure cleanup is not supported for {}", self.name()),
-        })
-    }
-    /// What it says cannot go on by itself, each with the reason. None of a manager that names no reasons.
-    fn reasons(&self) -> Vec<String> {
-        Vec::new()
-    }
-    /// Whether all members tell the same of the cluster, with each change in it that was acknowledged; else who differs.
-    /// Of the peer that is not asked.
-    fn agreed(&self) -> Result<(), String> {
-        Ok(())
-    }
 }
 
 /// Active with nothing under way, in one place; a copy of a clone wherever it is.
@@ -207,23 +155,13 @@ pub(crate) fn unfinished(status: &serde_json::Value) -> Option<String> {
 
 /// Waits until a cluster is settled.
 pub(crate) fn wait_settled(cluster: &dyn Cluster, patience: Duration) -> Result<(), LabError> {
-    let deadline = Instant::now() + patience;
-    loop {
-        match cluster.settled() {
-            Ok(()) => return Ok(()),
-            Err(problem) if Instant::now() > deadline => {
-                let reasons = cluster.reasons().join("; ");
-                return Err(LabError::Client {
-                    what: format!(
-                        "timed out after {} s waiting for {} to settle: {problem} ({reasons})",
-                        patience.as_secs(),
-                        cluster.name()
-                    ),
-                });
-            }
-            Err(_) => std::thread::sleep(Duration::from_millis(200)),
-        }
-    }
+    insist(patience, 200, || cluster.settled().map_err(failure)).map_err(|problem| {
+        let reasons = cluster.quorate().map(Quorate::reasons).unwrap_or_default();
+        failure(format!(
+            "timed out waiting for {} to settle: {problem} {reasons:?}",
+            cluster.name()
+        ))
+    })
 }
 
 /// Quorate on a lab.
@@ -231,20 +169,18 @@ pub(crate) fn wait_settled(cluster: &dyn Cluster, patience: Duration) -> Result<
 pub struct Quorate<'a> {
     lab: &'a Lab,
     servers: Vec<&'a Host>,
-    detection: Duration,
     operator: Operator,
 }
 
 impl<'a> Quorate<'a> {
     /// A cluster that exists on all hosts of the lab, such as one that `quorate up` has built.
-    pub fn attach(lab: &'a Lab, servers: &[&str], detection_ms: u64) -> Result<Self, LabError> {
+    pub fn attach(lab: &'a Lab, servers: &[&str]) -> Result<Self, LabError> {
         Ok(Self {
             lab,
             servers: servers
                 .iter()
                 .map(|name| lab.host(name))
                 .collect::<Result<_, _>>()?,
-            detection: Duration::from_millis(detection_ms),
             operator: Operator::new(""),
         })
     }
@@ -258,7 +194,7 @@ impl<'a> Quorate<'a> {
     ) -> Result<Self, LabError> {
         let cluster = Self {
             operator: Operator::new(configuration),
-            ..Self::attach(lab, servers, detection_ms)?
+            ..Self::attach(lab, servers)?
         };
         let first = cluster.servers[0];
         let mut init: Vec<String> = ["quorate", "init", "--cluster", "wiki", "--detection-ms"]
@@ -280,14 +216,8 @@ impl<'a> Quorate<'a> {
     }
 
     /// Lets a host join by the word of any other server.
-    fn admit(&self, host: &Host) -> Result<(), LabError> {
-        let mut members = self.servers.iter();
-        let member = members.find(|server| server.name() != host.name());
-        self.admit_by(member.unwrap_or(&self.servers[0]), host)
-    }
-
-    /// Lets a host join by that member's word.
-    fn admit_by(&self, member: &Host, host: &Host) -> Result<(), LabError> {
+    pub(crate) fn admit(&self, host: &Host) -> Result<(), LabError> {
+        let member = self.other_server(host);
         let token = self.patiently(member, &["quorate", "--json", "token", "create"])?;
         let token = string_field(&token, "token").ok_or_else(|| LabError::Client {
             what: format!("no join token in {token:?}"),
@@ -314,15 +244,36 @@ impl<'a> Quorate<'a> {
 
     /// A young cluster may have no leader for a moment.
     fn patiently(&self, host: &Host, words: &[&str]) -> Result<String, LabError> {
-        let deadline = Instant::now() + Duration::from_secs(20);
-        loop {
-            match host.run(words) {
-                Err(_) if Instant::now() < deadline => {
-                    std::thread::sleep(Duration::from_millis(200));
-                }
-                other => return other,
-            }
+        insist(Duration::from_secs(20), 200, || host.run(words))
+    }
+
+    /// Takes a member out, and lets it join as a new one.
+    pub(crate) fn replace(&self, member: &Host) -> Result<(), LabError> {
+        self.tell(&["quorate", "--yes", "remove", member.name()])?;
+        member.run(["systemctl", "disable", "--now", "quorate"])?;
+        member.run(["quorate", "--yes", "leave", "--wipe"])?;
+        self.admit(member)
+    }
+
+    /// Who has led since then, by its own journal, and in which term.
+    pub(crate) fn leaders_since(&self, since_s: f64) -> Vec<(u64, String)> {
+        let mut leaders = Vec::new();
+        for (host, journal) in self.journals(since_s) {
+            let terms = journal.lines().filter_map(led_term);
+            leaders.extend(terms.map(|term| (term, host.name().to_owned())));
         }
+        leaders
+    }
+
+    /// What cannot go on by itself, each with the reason.
+    fn reasons(&self) -> Vec<String> {
+        let status = self
+            .ask(&["quorate", "--json", "status"])
+            .unwrap_or_default();
+        let problems = status["blocked"].as_array().into_iter().flatten();
+        problems
+            .map(|it| format!("{}: {}", it["what"], it["why"]))
+            .collect()
     }
 
     /// All that the cluster remembers.
@@ -425,8 +376,8 @@ impl Cluster for Quorate<'_> {
         self.lab.hosts()
     }
 
-    fn tell(&self, words: &[&str]) -> Result<(), LabError> {
-        self.tell_by(&self.lab.hosts()[0], words)
+    fn quorate(&self) -> Result<&Quorate<'_>, LabError> {
+        Ok(self)
     }
 
     fn settled(&self) -> Result<(), String> {
@@ -463,39 +414,18 @@ impl Cluster for Quorate<'_> {
         self.tell(&["quorate", "online", server.name()])
     }
 
-    fn stop_all(&self) -> Result<(), LabError> {
-        self.servers[0]
-            .run(["quorate", "--yes", "property", "stop-all-resources=true"])
-            .map(drop)
-    }
-
-    fn start_all(&self) -> Result<(), LabError> {
-        self.servers[0]
-            .run(["quorate", "--yes", "property", "stop-all-resources=false"])
-            .map(drop)
+    fn stop_all(&self, is_stopped: bool) -> Result<(), LabError> {
+        self.tell(&[
+            "quorate",
+            "--yes",
+            "property",
+            &format!("stop-all-resources={is_stopped}"),
+        ])
     }
 
     fn leader(&self) -> Option<String> {
         let status = self.ask(&["quorate", "--json", "status"]).ok()?;
         status["leader"].as_str().map(str::to_owned)
-    }
-
-    fn kill_daemon(&self, host: &Host) -> Result<(), LabError> {
-        host.run([
-            "systemctl",
-            "kill",
-            "--kill-whom=main",
-            "--signal=KILL",
-            "quorate",
-        ])
-        .map(drop)
-        // On a host that is just coming up again it is down already, and systemd may not answer yet.
-        .or_else(|error| {
-            let told = error.to_string();
-            let is_down =
-                told.contains("No main process") || told.contains("Failed to connect to bus");
-            if is_down { Ok(()) } else { Err(error) }
-        })
     }
 
     fn milestones(&self, since_s: f64) -> Vec<Milestone> {
@@ -516,70 +446,8 @@ impl Cluster for Quorate<'_> {
         calls
     }
 
-    fn leaders_since(&self, since_s: f64) -> Vec<(u64, String)> {
-        let mut leaders = Vec::new();
-        for (host, journal) in self.journals(since_s) {
-            let terms = journal.lines().filter_map(led_term);
-            leaders.extend(terms.map(|term| (term, host.name().to_owned())));
-        }
-        leaders
-    }
-
     fn daemons(&self) -> Vec<&'static str> {
         vec!["quorate"]
-    }
-
-    fn shows_unclean(&self, host: &Host) -> bool {
-        self.lab
-            .hosts()
-            .iter()
-            .filter(|other| other.name() != host.name() && other.init().is_some())
-            .filter_map(|other| other.run(["quorate", "tool", "crm_mon", "-n", "-1"]).ok())
-            .any(|text| {
-                text.lines()
-                    .any(|line| line.contains(host.name()) && line.contains("UNCLEAN (offline)"))
-            })
-    }
-
-    fn detection(&self) -> Duration {
-        self.detection
-    }
-
-    fn reconfigure(&self, by: &Host) -> Result<(), LabError> {
-        self.change_configuration(by)
-    }
-
-    fn replace(&self, member: &Host) -> Result<(), LabError> {
-        self.tell(&["quorate", "--yes", "remove", member.name()])?;
-        member.run(["systemctl", "disable", "--now", "quorate"])?;
-        member.run(["quorate", "--yes", "leave", "--wipe"])?;
-        self.admit(member)
-    }
-
-    fn go_on_alone(&self, survivor: &Host) -> Result<(), LabError> {
-        self.lose_all_but(survivor)
-    }
-
-    fn upgrade(&self) -> Result<(), LabError> {
-        self.change_version()
-    }
-
-    fn forget_failures(&self) -> Result<(), LabError> {
-        self.tell(&["quorate", "cleanup"])
-    }
-
-    fn reasons(&self) -> Vec<String> {
-        let status = self.ask(&["quorate", "--json", "status"]);
-        let blocked = status.unwrap_or_default()["blocked"].take();
-        let blocked = blocked.as_array().map_or(&[][..], Vec::as_slice);
-        let text =
-            |one: &serde_json::Value, field: &str| one[field].as_str().unwrap_or("").to_owned();
-        let one = |one| format!("{}: {}", text(one, "what"), text(one, "why"));
-        blocked.iter().map(one).collect()
-    }
-
-    fn agreed(&self) -> Result<(), String> {
-        self.all_tell_the_same()
     }
 }
 

@@ -1,11 +1,12 @@
 //! The operator's hand on a cluster of ours: what he asks for while machines die under him, and whether he got it.
 
 use std::sync::{Mutex, PoisonError};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use quorate_lab::{Host, LabError};
 
 use crate::cluster::{Cluster, Quorate};
+use crate::wait::{failure, insist};
 
 /// How long he tries to get a word in. A pair decides nothing for a minute when a disk hangs.
 const PATIENCE: Duration = Duration::from_secs(120);
@@ -13,12 +14,6 @@ const PATIENCE: Duration = Duration::from_secs(120);
 const ANSWER_MAX_S: &str = "15";
 /// What he changes where nothing shall move, as the demo's configuration has it.
 const STICKINESS: &str = "resource-stickiness=\"100\"";
-/// Leaves nothing of a member on its disk, durably.
-const BURN: &str = "\
-    systemctl --quiet disable quorate
-    systemctl kill --kill-whom=main --signal=KILL quorate
-    rm -rf /var/lib/quorate /etc/quorate
-    sync";
 /// How long members may need to catch up with each other.
 const CATCH_UP_MAX: Duration = Duration::from_secs(20);
 
@@ -48,53 +43,32 @@ impl Operator {
 impl Quorate<'_> {
     /// Says it to one machine after the other, this one first, until one has done it: he does not give up because one is off.
     pub(super) fn tell_by(&self, first: &Host, words: &[&str]) -> Result<(), LabError> {
-        let deadline = Instant::now() + PATIENCE;
-        let mut last = LabError::Client {
-            what: format!("no host is available to run `{}`", words.join(" ")),
-        };
-        while Instant::now() < deadline {
+        insist(PATIENCE, 200, || {
             let mut live: Vec<&Host> = self.live();
             live.sort_by_key(|host| host.name() != first.name());
-            for host in live {
-                match host.run([&["timeout", ANSWER_MAX_S], words].concat()) {
-                    Ok(_) => return Ok(()),
-                    Err(error) => last = error,
-                }
-            }
-            std::thread::sleep(Duration::from_millis(200));
-        }
-        Err(last)
+            let none = Err(failure(format!(
+                "no host is available to run `{}`",
+                words.join(" ")
+            )));
+            let run = |host: &Host| {
+                host.run([&["timeout", ANSWER_MAX_S], words].concat())
+                    .map(drop)
+            };
+            live.into_iter()
+                .fold(none, |done, host| done.or_else(|_| run(host)))
+        })
     }
 
-    /// All others burn, and machines like them take their places.
-    pub(super) fn lose_all_but(&self, survivor: &Host) -> Result<(), LabError> {
-        let mut lost: Vec<&Host> = self.lab.hosts().iter().collect();
-        lost.retain(|host| host.name() != survivor.name());
-        // Who only votes first: a server that is gone alone would be fenced.
-        lost.sort_by_key(|host| {
-            self.servers()
-                .iter()
-                .any(|server| server.name() == host.name())
-        });
-        for host in &lost {
-            host.shell(BURN)?;
-            host.power_off()?;
-        }
-        let mut recover = vec!["quorate", "recover", "--yes-they-are-off-for-good"];
-        for host in &lost {
-            recover.extend(["--lost", host.name()]);
-        }
-        self.tell(&recover)?;
-        for host in &lost {
-            host.power_on()?;
-            host.wait_ready()?;
-            self.admit_by(survivor, host)?;
-        }
-        Ok(())
+    /// The same, from the first host.
+    pub(super) fn tell(&self, words: &[&str]) -> Result<(), LabError> {
+        self.tell_by(&self.lab.hosts()[0], words)
     }
 
     /// Applies the configuration with another stickiness than before.
-    pub(super) fn change_configuration(&self, by: &Host) -> Result<(), LabError> {
+    pub(crate) fn reconfigure(&self, by: &Host) -> Result<(), LabError> {
+        if !self.operator.configuration.contains(STICKINESS) {
+            return Err(failure("only the sites with a shared disk have this step"));
+        }
         let changed = {
             let mut changes = self.changes();
             changes.count += 1;
@@ -110,16 +84,8 @@ impl Quorate<'_> {
     }
 
     /// Whether every member has the same configuration and the same idea of what runs where.
-    pub(super) fn all_tell_the_same(&self) -> Result<(), String> {
-        let deadline = Instant::now() + CATCH_UP_MAX;
-        loop {
-            match self.compare() {
-                Err(_) if Instant::now() < deadline => {
-                    std::thread::sleep(Duration::from_millis(200));
-                }
-                other => return other,
-            }
-        }
+    pub(crate) fn all_tell_the_same(&self) -> Result<(), LabError> {
+        insist(CATCH_UP_MAX, 200, || self.compare().map_err(failure))
     }
 
     fn compare(&self) -> Result<(), String> {

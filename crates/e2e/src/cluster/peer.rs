@@ -1,6 +1,5 @@
 //! Pacemaker and Corosync on the hosts of a lab: the peer of the benchmark.
 
-use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
 use quorate_lab::{Host, Lab, LabError, Link};
@@ -39,9 +38,6 @@ pub(crate) fn corosync_settings(hosts: &[&Host], token_ms: u64) -> String {
 pub struct Peer<'a> {
     lab: &'a Lab,
     servers: Vec<&'a Host>,
-    detection: Duration,
-    /// Configurations that were applied later.
-    changes: AtomicU32,
 }
 
 impl<'a> Peer<'a> {
@@ -58,8 +54,6 @@ impl<'a> Peer<'a> {
                 .iter()
                 .map(|name| lab.host(name))
                 .collect::<Result<_, _>>()?,
-            detection: Duration::from_millis(token_ms),
-            changes: AtomicU32::new(0),
         };
         let corosync = corosync_settings(&Vec::from_iter(lab.hosts()), token_ms);
         for host in lab.hosts() {
@@ -180,15 +174,10 @@ impl Cluster for Peer<'_> {
             .map(drop)
     }
 
-    fn stop_all(&self) -> Result<(), LabError> {
+    fn stop_all(&self, is_stopped: bool) -> Result<(), LabError> {
+        let property = format!("stop-all-resources={is_stopped}");
         self.servers[0]
-            .run(["crm", "configure", "property", "stop-all-resources=true"])
-            .map(drop)
-    }
-
-    fn start_all(&self) -> Result<(), LabError> {
-        self.servers[0]
-            .run(["crm", "configure", "property", "stop-all-resources=false"])
+            .run(["crm", "configure", "property", &property])
             .map(drop)
     }
 
@@ -197,11 +186,6 @@ impl Cluster for Peer<'_> {
         let line = text.lines().find(|line| line.contains("<current_dc "))?;
         let (_, rest) = line.split_once(" name=\"")?;
         Some(rest.split('"').next()?.to_owned())
-    }
-
-    fn kill_daemon(&self, host: &Host) -> Result<(), LabError> {
-        host.run(["pkill", "-KILL", "-x", "pacemaker-contr"])
-            .map(drop)
     }
 
     fn milestones(&self, _since_s: f64) -> Vec<Milestone> {
@@ -226,29 +210,5 @@ impl Cluster for Peer<'_> {
             "pacemaker-schedulerd",
             "pacemaker-controld",
         ]
-    }
-
-    fn shows_unclean(&self, host: &Host) -> bool {
-        self.lab
-            .hosts()
-            .iter()
-            .filter(|other| other.name() != host.name() && other.init().is_some())
-            .filter_map(|other| other.run(["crm_mon", "-n", "-1"]).ok())
-            .any(|text| {
-                text.lines()
-                    .any(|line| line.contains(host.name()) && line.contains("UNCLEAN (offline)"))
-            })
-    }
-
-    fn detection(&self) -> Duration {
-        self.detection
-    }
-
-    fn reconfigure(&self, _by: &Host) -> Result<(), LabError> {
-        let stickiness = 101 + self.changes.fetch_add(1, Ordering::Relaxed);
-        let default = format!("resource-stickiness={stickiness}");
-        self.servers[0]
-            .run(["crm", "--force", "configure", "rsc_defaults", &default])
-            .map(drop)
     }
 }

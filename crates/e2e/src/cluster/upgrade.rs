@@ -29,7 +29,7 @@ const RISEN_MAX: Duration = Duration::from_secs(30);
 impl Quorate<'_> {
     /// One host after the other gets the next version; the next time the one before, and the cluster is taken back to its level ahead
     /// of that, as the manual says.
-    pub(super) fn change_version(&self) -> Result<(), LabError> {
+    pub(crate) fn change_version(&self) -> Result<(), LabError> {
         let said_by_all = |script: String| {
             let mut hosts = self.hosts().iter();
             hosts.all(|host| host.shell(&script).is_ok())

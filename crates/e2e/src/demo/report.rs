@@ -13,8 +13,26 @@ pub fn json(played: &Played) -> serde_json::Value {
     report.into()
 }
 
-/// A self-contained page with a picture of each timeline. `noun` is what the clients write.
-pub fn html(title: &str, results: &[FaultResult], rows: usize, noun: &str) -> String {
+/// All results as a table.
+pub fn table(played: &Played) -> String {
+    let mut text = format!("{:<28} {:>9} {:>12}\n", "case", "outage s", "writes lost");
+    for result in &played.results {
+        let verdict = if result.problems.is_empty() {
+            ""
+        } else {
+            "  PROBLEM"
+        };
+        let _ = writeln!(
+            text,
+            "{:<28} {:>9.2} {:>12}{verdict}",
+            result.name, result.outage_s, result.lost_rows
+        );
+    }
+    format!("{text}{} writes acknowledged", played.acknowledged)
+}
+
+/// A self-contained page with a picture of each timeline.
+pub fn html(title: &str, results: &[FaultResult], rows: usize) -> String {
     let scale = results
         .iter()
         .flat_map(|result| [result.phases.serving_s.unwrap_or(0.0), result.outage_s])
@@ -27,8 +45,8 @@ pub fn html(title: &str, results: &[FaultResult], rows: usize, noun: &str) -> St
         .count();
     let mut page = format!(
         "<!doctype html>\n<html lang=\"en\"><head><meta charset=\"utf-8\"><title>{title}</title>\n<style>{STYLE}</style></head>\n\
-         <body><h1>{title}</h1>\n<p class=\"sum\"><b>{survived}</b> of {total} faults survived · <b>{lost}</b> of {rows} \
-         acknowledged {noun} lost</p>\n<p class=\"key\">Cluster: {cluster}</p>\n<p class=\"key\">Client: {client}</p>\n",
+         <body><h1>{title}</h1>\n<p class=\"sum\"><b>{survived}</b> of {total} cases passed · <b>{lost}</b> of {rows} \
+         acknowledged writes lost</p>\n<p class=\"key\">Cluster: {cluster}</p>\n<p class=\"key\">Client: {client}</p>\n",
         title = escape(title),
         total = results.len(),
         cluster = key(&[
@@ -42,7 +60,7 @@ pub fn html(title: &str, results: &[FaultResult], rows: usize, noun: &str) -> St
     for result in results {
         let joined = result.joined.iter().map(|how| format!("joined: {how}"));
         let remarks: Vec<String> = joined.chain(result.remark.clone()).collect();
-        section(&mut page, result, scale, noun, &remarks);
+        section(&mut page, result, scale, &remarks);
     }
     page += "</body></html>\n";
     page
@@ -69,7 +87,7 @@ fn key(colours: &[(&str, &str)]) -> String {
     colours.iter().map(one).collect()
 }
 
-fn section(page: &mut String, result: &FaultResult, scale: f64, noun: &str, remarks: &[String]) {
+fn section(page: &mut String, result: &FaultResult, scale: f64, remarks: &[String]) {
     let place = if result.active_before == result.active_after {
         format!("stayed on {}", result.active_after)
     } else {
@@ -86,7 +104,7 @@ fn section(page: &mut String, result: &FaultResult, scale: f64, noun: &str, rema
     // Writing to a string cannot fail.
     let _ = write!(
         page,
-        "<section id=\"{}\"><h2>{}</h2>\n<p>{outage} · {} {noun} lost · {} · {}</p>\n{}",
+        "<section id=\"{}\"><h2>{}</h2>\n<p>{outage} · {} writes lost · {} · {}</p>\n{}",
         escape(&result.name),
         escape(&result.title),
         result.lost_rows,

@@ -1,25 +1,24 @@
-//! A whole run: the hosts, the set-up, and one fault after the other.
+//! A whole run: the hosts, the set-up, and one case after the other.
 
-use std::fmt::Write as _;
-use std::path::Path;
+use std::cell::RefCell;
+use std::path::{Path, PathBuf};
 
-use quorate_lab::{Lab, LabError, LabOptions};
+use quorate_lab::{Lab, LabError, LabOptions, diagnosis, down_on_interrupt, state_dir};
 use serde_json::{Map, Value};
 
-use super::{FaultResult, Scenario, Step, run};
-use crate::cluster::{Cluster, Peer, Quorate};
-use crate::fault::{self, Fault};
-use crate::program::Profile;
-use crate::{Judge, packages};
+use super::{Done, FaultResult, Scenario, run};
+use crate::case::{Case, SiteKind, Step};
+use crate::cluster::{Cluster, NEXT_VERSION, Peer, Quorate};
+use crate::demo::web::WebPage;
+use crate::fault::Fault;
+use crate::packages;
+use crate::program::{Profile, build, build_both};
+use crate::wait::{causes, failure};
 
-/// A scenario before its hosts exist.
+/// A site before its hosts exist.
 pub(crate) trait Plan {
-    /// What runs where, for the title of the page.
-    fn title(&self) -> &'static str;
-    /// What its clients write.
-    fn noun(&self) -> &'static str {
-        "rows"
-    }
+    /// Whose cases it can run.
+    fn site(&self) -> SiteKind;
     /// The Debian packages that it needs.
     fn packages(&self) -> Vec<&'static str>;
     /// The build that its hosts need.
@@ -28,63 +27,17 @@ pub(crate) trait Plan {
     }
     /// Its hosts.
     fn lab(&self, name: &str, program: &Path) -> LabOptions;
-    /// Its hosts, restored from a saved site. [`Plan::set_up`] then finds the service running.
+    /// Its hosts with the site running, if it can be saved. [`Plan::set_up`] then builds nothing.
     fn restore(
         &self,
-        _options: &LabOptions,
+        options: &LabOptions,
         _program: &Path,
         _detection_ms: u64,
     ) -> Result<Lab, LabError> {
-        Err(crate::wait::failure(
-            "only a site that `quorate up` builds can be saved",
-        ))
-    }
-    /// The faults that it can run, in the demo's order.
-    fn faults(&self) -> Vec<Fault>;
-    /// The faults that the demo runs for these values of `--fault`.
-    fn choose(&self, names: &[String]) -> Result<Vec<Fault>, String> {
-        fault::chosen(names, &self.faults())
+        Lab::up(options)
     }
     /// Sets the service up, starts the clients, and calls `then`. The clients stop when that returns.
-    fn set_up(
-        &self,
-        context: &Context<'_>,
-        then: &mut dyn FnMut(&mut dyn Scenario),
-    ) -> Result<(), LabError>;
-
-    /// One fault's result in one line.
-    fn line(&self, result: &FaultResult) -> String {
-        let phase = |name: &str, at: Option<f64>| {
-            at.map(|at| format!(", {name} {at:.2}")).unwrap_or_default()
-        };
-        format!(
-            "outage {:.2} s, {} rows lost{}{}{}{} ({} -> {})",
-            result.outage_s,
-            result.lost_rows,
-            phase("detected", result.phases.detected_s),
-            phase("fenced", result.phases.fenced_s),
-            phase("started", result.phases.started_s),
-            phase("serving", result.phases.serving_s),
-            result.active_before,
-            result.active_after,
-        )
-    }
-
-    /// All results as a table.
-    fn summary(&self, results: &[FaultResult], acknowledged: usize) -> String {
-        let mut text = format!("{:<50} {:>9} {:>10}\n", "fault", "outage s", "rows lost");
-        for result in results {
-            let _ = writeln!(
-                text,
-                "{:<50} {:>9.2} {:>10}{}",
-                result.title,
-                result.outage_s,
-                result.lost_rows,
-                result.verdict()
-            );
-        }
-        format!("{text}{acknowledged} rows acknowledged")
-    }
+    fn set_up(&self, context: &Context<'_>, then: &mut dyn FnMut(&mut dyn Scenario)) -> Done;
 
     /// Installs its packages, and Pacemaker if that is to be run.
     fn install(&self, has_peer: bool) -> Result<(), String> {
@@ -111,8 +64,6 @@ pub(crate) struct Context<'a> {
     pub program: &'a Path,
     /// Pacemaker manages the cluster.
     pub is_peer: bool,
-    /// The outside judge watches, beside the scenario's own clients.
-    pub is_judged: bool,
     /// Milliseconds without an answer after which a node counts as lost.
     pub detection_ms: u64,
     /// Prints a line about the set-up.
@@ -134,14 +85,115 @@ impl<'a> Context<'a> {
     }
 }
 
-/// What happens in a run. Steps are numbered from 1.
+/// Where the hosts of a run come from.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Hosts {
+    New,
+    Saved,
+    /// An earlier run has left them.
+    Kept,
+}
+
+/// How a site is run.
+pub(crate) struct Request {
+    /// The lab's name.
+    pub name: String,
+    pub program: PathBuf,
+    /// The version after it.
+    pub next: Option<PathBuf>,
+    pub hosts: Hosts,
+    pub distribution: Option<String>,
+    pub detection_ms: u64,
+    pub is_peer: bool,
+    pub has_web: bool,
+    pub keeps_lab: bool,
+    pub stops_at_a_problem: bool,
+}
+
+impl Request {
+    /// Installs and builds what these cases need. The program is built unless it is given.
+    pub fn new(
+        name: &str,
+        plan: &dyn Plan,
+        cases: &[Case],
+        program: Option<&Path>,
+    ) -> Result<Self, String> {
+        plan.install(false)?;
+        let needs = |is_it: fn(&Step) -> bool| cases.iter().any(|case| case.has_step(is_it));
+        if needs(|step| matches!(step, Step::Inject(_, Fault::ClockAhead))) {
+            packages::ensure(&["libfaketime"])?;
+        }
+        let (program, next) = match program {
+            Some(program) => (program.to_owned(), None),
+            None if needs(|step| *step == Step::Upgrade) => {
+                build_both().map(|(this, next)| (this, Some(next)))?
+            }
+            None => (build(plan.profile())?, None),
+        };
+        down_on_interrupt(state_dir(), name.to_owned());
+        Ok(Self {
+            name: name.to_owned(),
+            program,
+            next,
+            hosts: Hosts::Saved,
+            distribution: None,
+            detection_ms: plan.site().detection_ms(),
+            is_peer: false,
+            has_web: false,
+            keeps_lab: false,
+            stops_at_a_problem: false,
+        })
+    }
+
+    fn lab(&self, plan: &dyn Plan) -> Result<Lab, LabError> {
+        let mut options = plan.lab(&self.name, &self.program);
+        options.distribution = options
+            .distribution
+            .map(|own| self.distribution.clone().unwrap_or(own));
+        options
+            .install
+            .extend(self.next.clone().map(|next| (NEXT_VERSION.into(), next)));
+        match self.hosts {
+            Hosts::New => Lab::up(&options),
+            Hosts::Saved => plan.restore(&options, &self.program, self.detection_ms),
+            Hosts::Kept => Lab::attach(&state_dir(), &self.name),
+        }
+    }
+}
+
+/// What happens in a run. Cases are numbered from 1.
 #[derive(Clone, Copy)]
 pub(crate) enum Event<'a> {
-    Begins(usize, Step),
+    Begins(usize, &'a Case),
     Progress(&'a str),
-    Ended(usize, &'a FaultResult),
-    /// The step did not come to an end, and the run ends with it.
-    Failed(usize, Step, &'a LabError),
+    Ended(&'a FaultResult),
+    /// The case did not come to an end, and the run ends with it.
+    Failed(&'a LabError),
+    /// The state of the hosts after a case that has not passed.
+    Diagnosis(&'a str),
+}
+
+impl Event<'_> {
+    /// What to print.
+    pub fn text(self) -> String {
+        match self {
+            Self::Begins(number, case) => format!("\n[{number}] {}: {}", case.name, case.about),
+            Self::Progress(text) | Self::Diagnosis(text) => format!("    {text}"),
+            Self::Failed(error) => format!("    FAILED: {}", causes(error)),
+            Self::Ended(result) => {
+                let remark = result.remark.iter().map(|it| format!("\n    {it}"));
+                let problems = result
+                    .problems
+                    .iter()
+                    .map(|it| format!("\n    PROBLEM: {it}"));
+                format!(
+                    "    {}{}",
+                    result.line(),
+                    String::from_iter(remark.chain(problems))
+                )
+            }
+        }
+    }
 }
 
 /// What a run came to, as far as it came.
@@ -156,48 +208,74 @@ pub(crate) struct Played {
     pub stuck: Option<LabError>,
 }
 
-/// Sets a scenario up and runs one step after the other. A step is taken from `steps` only when it is about to begin. The error is that of
-/// the set-up.
+impl Played {
+    /// Whether every case has passed.
+    pub fn has_passed(&self) -> bool {
+        self.stuck.is_none() && self.results.iter().all(|it| it.problems.is_empty())
+    }
+}
+
+/// Sets a site up, and runs one case after the other. A case is taken only when it is about to begin. The error is that of the set-up.
 pub(crate) fn play(
     plan: &dyn Plan,
-    context: &Context<'_>,
-    mut steps: impl Iterator<Item = Step>,
+    request: &Request,
+    mut cases: impl Iterator<Item = Case>,
     tell: &mut dyn FnMut(Event<'_>),
 ) -> Result<Played, LabError> {
-    let mut played = Played::default();
-    plan.set_up(context, &mut |scenario| {
-        let judge = match context
-            .is_judged
-            .then(|| Judge::start(context.lab, context.program))
-            .transpose()
+    let tell = RefCell::new(tell);
+    let tell = |event: Event<'_>| tell.borrow_mut()(event);
+    let lab = request.lab(plan)?;
+    let context = Context {
+        lab: &lab,
+        program: &request.program,
+        is_peer: request.is_peer,
+        detection_ms: request.detection_ms,
+        say: &|text| tell(Event::Progress(text)),
+    };
+    let web = (request
+        .has_web
+        .then(|| WebPage::start(&lab, &request.program))
+        .transpose())
+    .map_err(failure)?;
+    web.iter()
+        .for_each(|web| (context.say)(&format!("watch the cluster at {}", web.url)));
+    let (mut played, mut settled) = (Played::default(), Ok(()));
+    let set_up = plan.set_up(&context, &mut |scenario| {
+        settled = scenario.settle();
+        while settled.is_ok()
+            && played.stuck.is_none()
+            && (played.has_passed() || !request.stops_at_a_problem)
         {
-            Ok(judge) => judge,
-            Err(error) => return played.stuck = Some(error),
-        };
-        for step in &mut steps {
-            let number = played.results.len() + 1;
-            tell(Event::Begins(number, step));
-            match run(scenario, step, &mut |text| tell(Event::Progress(text))) {
-                Ok(mut result) => {
-                    result
-                        .problems
-                        .extend(judge.iter().flat_map(Judge::breaches));
-                    tell(Event::Ended(number, &result));
-                    played.results.push(result);
-                }
-                Err(error) => {
-                    tell(Event::Failed(number, step, &error));
-                    played.stuck = Some(error);
-                    break;
-                }
+            let Some(case) = cases.next() else {
+                played.stuck = scenario.conclude().err();
+                break;
+            };
+            tell(Event::Begins(played.results.len() + 1, &case));
+            let ended = run(scenario, &case, &mut |text| tell(Event::Progress(text)));
+            tell(ended.as_ref().map_or_else(Event::Failed, Event::Ended));
+            if !ended
+                .as_ref()
+                .is_ok_and(|result| result.problems.is_empty())
+            {
+                tell(Event::Diagnosis(&diagnosis::of(&lab)));
             }
+            played.stuck = ended.map(|result| played.results.push(result)).err();
         }
-        drop(judge);
-        played.acknowledged = scenario.acknowledged();
-        played.figures = scenario.figures();
-        if played.stuck.is_none() {
-            played.stuck = scenario.conclude().err();
-        }
-    })?;
-    Ok(played)
+        (played.acknowledged, played.figures) = (scenario.acknowledged(), scenario.figures());
+    });
+    let set_up = set_up
+        .and(settled)
+        .inspect_err(|_| tell(Event::Diagnosis(&diagnosis::of(&lab))));
+    drop(web);
+    let has_failed = set_up.is_err() || !played.has_passed();
+    if (request.keeps_lab || has_failed && std::env::var_os("QUORATE_LAB_KEEP").is_some())
+        && request.hosts != Hosts::Kept
+    {
+        let name = &request.name;
+        tell(Event::Progress(&format!(
+            "the lab stays up: `quorate lab --name {name} status` shows it, `quorate lab --name {name} down` ends it"
+        )));
+        lab.keep()?;
+    }
+    set_up.map(|()| played)
 }

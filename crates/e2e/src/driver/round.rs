@@ -1,13 +1,16 @@
-//! One run of a fault, and what came of it.
+//! One run of a case, and what came of it.
 
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use quorate_lab::{Host, Lab};
+use quorate_lab::{Host, Lab, LabError};
 use serde_json::{Map, Value};
 
-use super::{Aim, Expected, Progress, Step};
-use crate::client::Outage;
+use super::{Done, Progress, SESSION, Scenario};
+use crate::case::Case;
 use crate::cluster::Cluster;
+use crate::fault::Fault;
+use crate::history::Outage;
 
 /// When what happened, seconds after the fault.
 #[derive(Debug, Clone, Copy, Default, PartialEq, serde::Serialize)]
@@ -50,6 +53,9 @@ pub struct FaultResult {
     pub joined: Vec<String>,
     /// What is not as it must be; empty when the fault was survived.
     pub problems: Vec<String>,
+    /// The errors of each client's failed requests.
+    #[serde(skip)]
+    pub errors: BTreeMap<String, Vec<String>>,
     /// Keys of the scenario's own.
     #[serde(flatten)]
     pub figures: Map<String, Value>,
@@ -59,19 +65,29 @@ pub struct FaultResult {
 }
 
 impl FaultResult {
-    /// A number among the scenario's own keys.
-    #[must_use]
-    pub fn figure(&self, key: &str) -> Option<f64> {
-        self.figures.get(key)?.as_f64()
-    }
-
-    /// The end of its row in a table.
-    pub(crate) fn verdict(&self) -> &'static str {
-        if self.problems.is_empty() {
-            ""
-        } else {
-            "  PROBLEM"
-        }
+    /// The result in one line.
+    pub(crate) fn line(&self) -> String {
+        let Phases {
+            detected_s,
+            fenced_s,
+            started_s,
+            serving_s,
+        } = self.phases;
+        let phases = [
+            ("detected", detected_s),
+            ("fenced", fenced_s),
+            ("started", started_s),
+            ("serving", serving_s),
+        ];
+        let phases = String::from_iter(
+            phases
+                .iter()
+                .filter_map(|(name, at)| Some(format!(", {name} {:.2}", (*at)?))),
+        );
+        format!(
+            "outage {:.2} s, {} writes lost{phases} ({} -> {})",
+            self.outage_s, self.lost_rows, self.active_before, self.active_after
+        )
     }
 }
 
@@ -105,6 +121,16 @@ impl Mark {
         self.mono.elapsed().as_secs_f64()
     }
 
+    /// Whether the host has booted since then, or has no power.
+    pub(crate) fn has_ended(self, host: &Host) -> bool {
+        self.has_logged(host, "boot") || !host.powered().unwrap_or(true)
+    }
+
+    /// Whether a line of the host's power log since then starts with that.
+    pub(crate) fn has_logged(self, host: &Host, start: &str) -> bool {
+        (host.power_log().iter()).any(|(at, line)| *at >= self.wall_s && line.starts_with(start))
+    }
+
     /// Who was switched off or reset through its BMC since then, in order.
     pub(crate) fn fenced(self, lab: &Lab) -> Vec<String> {
         let mut fenced: Vec<(f64, String)> = Vec::new();
@@ -136,38 +162,57 @@ pub(crate) fn is_fencing(line: &str) -> bool {
     line.starts_with("set ") && line.contains("(bmc")
 }
 
-/// One run of a fault.
+/// One run of a case.
 pub struct Round<'a> {
-    pub(crate) step: Step,
-    /// The host that had the service before the fault.
+    pub(crate) case: &'a Case,
+    /// The host that had the service before the case.
     pub(crate) active: Host,
     pub(crate) other: Host,
-    pub(crate) expected: Expected,
-    /// When the injection began.
+    /// When its steps began.
     pub(crate) mark: Mark,
-    /// The clients' longest gap, as last recorded.
-    pub(crate) outage: Option<Outage>,
+    /// The clients' longest gap.
+    outage: Option<Outage>,
     pub(crate) result: FaultResult,
-    progress: Progress<'a>,
+    /// What commands have printed, and the roles that can change hands.
+    pub(super) variables: BTreeMap<String, String>,
+    pub(super) in_force: Vec<(Host, Fault)>,
+    pub(super) progress: Progress<'a>,
 }
 
 impl<'a> Round<'a> {
-    pub(super) fn begin(step: Step, aim: Aim, progress: Progress<'a>) -> Self {
-        Self {
-            result: FaultResult {
-                name: step.name(),
-                title: step.title(),
-                active_before: aim.active.name().to_owned(),
-                ..FaultResult::default()
-            },
-            step,
-            active: aim.active,
-            other: aim.other,
-            expected: aim.expected,
+    pub(super) fn new(
+        case: &'a Case,
+        scenario: &dyn Scenario,
+        progress: Progress<'a>,
+    ) -> Result<Self, LabError> {
+        let active = scenario.active()?;
+        Ok(Self {
+            case,
+            active: active.clone(),
+            other: scenario.cluster().other_server(active).clone(),
             mark: Mark::now(),
             outage: None,
+            result: FaultResult {
+                name: case.name.clone(),
+                title: case.about.clone(),
+                ..FaultResult::default()
+            },
+            variables: BTreeMap::new(),
+            in_force: Vec::new(),
             progress,
-        }
+        })
+    }
+
+    pub(super) fn find_active(&mut self, scenario: &dyn Scenario) -> Done {
+        self.active = scenario.active()?.clone();
+        self.other = scenario.cluster().other_server(&self.active).clone();
+        Ok(())
+    }
+
+    pub(super) fn begin(&mut self) {
+        self.result.active_before = self.active.name().to_owned();
+        self.say(&format!("{} is active", self.active.name()));
+        self.mark = Mark::now();
     }
 
     /// Reports progress.
@@ -182,22 +227,30 @@ impl<'a> Round<'a> {
         }
     }
 
-    /// Records the clients' longest gap so far.
-    pub(crate) fn record_outage(&mut self, outage: Option<Outage>) {
-        let length_s = outage.map_or(0.0, |outage| outage.length().as_secs_f64());
-        self.result.outage_s = self.result.outage_s.max(length_s);
-        self.outage = outage;
+    /// Records the clients' errors, and the longest gap of the session, or else of any client.
+    pub(super) fn record_clients(&mut self, scenario: &dyn Scenario) {
+        let (histories, since) = (scenario.judge().histories(), self.mark.mono);
+        let errors = histories
+            .iter()
+            .map(|(name, history)| ((*name).to_owned(), history.errors_since(since)));
+        self.result.errors = errors.collect();
+        let measured = (histories.iter())
+            .filter(|(name, _)| **name == SESSION || !histories.contains_key(SESSION));
+        let longest = measured
+            .map(|(_, history)| history.longest_outage(since))
+            .max_by_key(|it| it.length());
+        if let Some(outage) = longest {
+            self.record_outage(outage, scenario.pace().gap_max);
+        }
     }
 
-    /// Records the outage at the end of the wait for the service, or why that wait was in vain.
-    pub(crate) fn record_service(&mut self, outage: Option<Outage>, unserved: Option<String>) {
-        self.record_outage(outage);
-        if let Some(problem) = unserved {
-            self.result.problems.push(problem);
-            self.result.outage_s = self.mark.elapsed_s();
+    /// An outage that `given` has caused counts from the beginning of the steps.
+    pub(crate) fn record_outage(&mut self, mut outage: Outage, rhythm: Duration) {
+        if outage.last_success + rhythm < self.mark.mono {
+            outage.last_success = self.mark.mono;
         }
-        let outage_s = self.result.outage_s;
-        self.say(&format!("service restored; outage {outage_s:.2} s"));
+        (self.result.outage_s, self.outage) = (outage.length().as_secs_f64(), Some(outage));
+        self.result.phases.serving_s = self.serving_s(rhythm);
     }
 
     /// Seconds from the fault to the end of the recorded outage, if that was longer than `rhythm`.

@@ -1,10 +1,15 @@
 //! A disk of its own for one controller's database, so that it can fill up or hang while the host stays healthy.
 
+use std::fs;
 use std::io::{BufRead, BufReader};
-use std::process::{Child, Stdio};
+use std::path::PathBuf;
+use std::process::Stdio;
+use std::time::Duration;
 
 use quorate_lab::run::command;
 use quorate_lab::{Host, IoContext, LabError};
+
+use crate::wait::{failure, until};
 
 const DIRECTORY: &str = "/var/lib/mysql";
 
@@ -13,13 +18,13 @@ const MOUNT_UNIT: &str = "[Unit]\nDescription=The database's disk\nBefore=quorat
     [Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/mount /dev/shared /var/lib/mysql\n\n\
     [Install]\nWantedBy=multi-user.target\n";
 
-/// Runs outside the host. A process that waits for a frozen file system cannot be killed, so the file system is thawed when standard
-/// input closes or the host loses power. It refuses a directory that is no mount point.
+/// Runs outside the host, with a directory and a mark. A process that waits for a frozen file system cannot be killed, so the file system
+/// is thawed when the mark is emptied or the host loses power. It refuses a directory that is no mount point.
 const FREEZE: &str = r#"trap "" HUP INT TERM PIPE
 exec 8<"$1" && [ "$(stat -c %d "$1")" != "$(stat -c %d "$1/..")" ] && fsfreeze --freeze /proc/self/fd/8 || exit 1
-echo frozen
-while [ -d "$1" ] && { read -r -t 0.1; [ $? -gt 128 ]; }; do :; done
-fsfreeze --unfreeze /proc/self/fd/8"#;
+echo frozen | tee "$2"
+while [ -d "$1" ] && [ -s "$2" ]; do sleep 0.1; done
+fsfreeze --unfreeze /proc/self/fd/8; rm -f "$2""#;
 
 /// Mounts the lab's spare disk on the data directory, now and at each boot.
 pub fn attach(host: &Host) -> Result<(), LabError> {
@@ -31,46 +36,30 @@ pub fn attach(host: &Host) -> Result<(), LabError> {
     .map(drop)
 }
 
-/// Trouble with the disk, which ends when this is dropped.
-#[derive(Debug)]
-pub enum Trouble {
-    Full(Host),
-    Hung(Child),
+fn mark(host: &Host) -> PathBuf {
+    host.dir().join("stalled")
 }
 
-impl Trouble {
-    pub fn fill(host: &Host) -> Result<Self, LabError> {
-        let trouble = Self::Full(host.clone());
-        host.shell(&format!(
-            "mountpoint -q {DIRECTORY} && {{ cat /dev/zero >{DIRECTORY}/filler 2>/dev/null; true; }}"
-        ))?;
-        Ok(trouble)
-    }
-
-    pub fn hang(host: &Host) -> Result<Self, LabError> {
-        let mut child = command(["bash", "-c", FREEZE, "freeze"])
-            .arg(host.path(DIRECTORY)?)
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .spawn()
-            .io("cannot run", "bash")?;
-        let answer = (child.stdout.take()).and_then(|it| BufReader::new(it).lines().next());
-        let trouble = Self::Hung(child);
-        match answer {
-            Some(Ok(_)) => Ok(trouble),
-            _ => Err(LabError::Client {
-                what: format!("cannot freeze {DIRECTORY} on {}", host.name()),
-            }),
-        }
-    }
+pub(super) fn stall(host: &Host, directory: &str) -> Result<(), LabError> {
+    let mut child = command(["setsid", "--fork", "bash", "-c", FREEZE, "freeze"])
+        .args([host.path(directory)?, mark(host)])
+        .stdout(Stdio::piped())
+        .spawn()
+        .io("cannot run", "setsid")?;
+    let answer = (child.stdout.take()).and_then(|output| BufReader::new(output).lines().next());
+    child.wait().io("cannot wait for", "setsid")?;
+    (answer.map(drop))
+        .ok_or_else(|| failure(format!("cannot freeze {directory} on {}", host.name())))
 }
 
-impl Drop for Trouble {
-    fn drop(&mut self) {
-        match self {
-            Self::Full(host) => drop(host.shell(&format!("rm -f {DIRECTORY}/filler"))),
-            // This closes its standard input first.
-            Self::Hung(child) => drop(child.wait()),
-        }
-    }
+pub(super) fn resume(host: &Host) -> Result<(), LabError> {
+    // The mark is gone if the host has lost power.
+    let _ = fs::File::options()
+        .write(true)
+        .truncate(true)
+        .open(mark(host));
+    let patience = Duration::from_secs(30);
+    until("the disk is thawed", patience, 50, || {
+        Ok(!mark(host).exists())
+    })
 }

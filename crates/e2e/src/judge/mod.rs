@@ -11,17 +11,19 @@ mod requests;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
-use std::process::Child;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::{Duration, Instant};
 
 use quorate_lab::{Host, Lab, LabError};
 
-use clients::Client;
+use clients::Source;
 pub use requests::{Counts, Requests};
 
 use crate::Workstation;
-use crate::applications::Deployment;
+use crate::applications::{self, Application, Deployment, Endpoint};
+use crate::client::{Client, Target, Workload, first_number};
+use crate::history::{History, Outage};
+use crate::publisher::Publisher;
 use crate::wait::{failure, until};
 
 const UNTOLD_MAX: Duration = Duration::from_secs(20);
@@ -29,191 +31,244 @@ const REPAIR_MAX: Duration = Duration::from_secs(120);
 /// Longer than any client's pause. `status` is asked only after such a gap.
 const RHYTHM: Duration = Duration::from_secs(4);
 
-/// What one client has got.
+/// One client, and what the judge has found of it.
 struct Log {
-    client: Client,
-    served_at: Instant,
-    /// Since the counts were last taken.
-    requests: Requests,
-    /// Its gaps that were longer than its own pauses.
-    outages: Vec<[Instant; 2]>,
+    source: Source,
+    history: History,
+    pause: Duration,
+    /// When its counts were last taken.
+    counted_at: Instant,
+    /// The messages that were taken from its queue.
+    consumed: BTreeSet<u64>,
     lost: usize,
-    error: String,
-    acknowledged: BTreeSet<u64>,
 }
 
+impl Drop for Log {
+    fn drop(&mut self) {
+        self.history.end();
+    }
+}
+
+/// What the threads that follow `status` share. They end when this is dropped.
 #[derive(Default)]
-struct Notes {
-    logs: BTreeMap<&'static str, Log>,
+struct Silences {
+    watched: BTreeMap<&'static str, History>,
     /// By client: a breach of the second rule.
     untold: BTreeMap<&'static str, String>,
-    consumed: BTreeSet<u64>,
 }
 
-/// The threads end when the judge is dropped.
-type Shared = Weak<Mutex<Notes>>;
-
-fn lock(notes: &Mutex<Notes>) -> MutexGuard<'_, Notes> {
-    notes.lock().unwrap_or_else(PoisonError::into_inner)
+fn lock<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
+    shared.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Records one request. `None` if the judge is gone.
-fn note(shared: &Shared, client: &str, result: Result<u64, String>) -> Option<()> {
-    let notes = shared.upgrade()?;
-    let mut notes = lock(&notes);
-    let log = notes.logs.get_mut(client)?;
-    match result {
-        Ok(number) => {
-            log.requests.count_success(log.served_at.elapsed());
-            if log.served_at.elapsed() > if client == "rows" { RHYTHM / 4 } else { RHYTHM } {
-                log.outages.push([log.served_at, Instant::now()]);
-            }
-            log.served_at = Instant::now();
-            log.acknowledged.insert(number);
-        }
-        Err(error) => {
-            log.requests.count_failure(&error);
-            log.error = error;
-        }
-    }
-    Some(())
-}
-
-/// Watches a site that `quorate up` has built, until it is dropped.
+/// Watches a service until it is dropped.
 pub struct Judge<'l> {
     lab: &'l Lab,
-    workstation: Arc<Workstation>,
-    notes: Arc<Mutex<Notes>>,
-    children: Vec<Child>,
+    workstation: Option<Arc<Workstation>>,
+    logs: Mutex<BTreeMap<&'static str, Log>>,
+    silences: Arc<Mutex<Silences>>,
+    installed: Mutex<Vec<Deployment>>,
 }
 
 impl<'l> Judge<'l> {
-    /// Starts a client for each service of the site, and waits until all are served.
+    /// Starts a client for each service of a site that `quorate up` has built, and waits until all are served.
     pub fn start(lab: &'l Lab, program: &Path) -> Result<Self, LabError> {
         let workstation = Arc::new(Workstation::open(lab, program)?);
         if !workstation.path(Workstation::TRUSTED).exists() {
             workstation.render_clients()?;
         }
-        let mut judge = Self {
-            lab,
-            workstation,
-            notes: Arc::default(),
-            children: Vec::new(),
+        let judge = Self {
+            workstation: Some(workstation.clone()),
+            ..Self::without_probes(lab)
         };
-        for (client, secret) in [
-            (Client::Rows, "mariadb.root"),
-            (Client::Messages, "rabbitmq.password"),
-            (Client::Tokens, "keystone.admin"),
-        ] {
-            if !judge.workstation.secret(secret)?.is_empty() {
-                judge.add_client(&client)?;
-            }
+        let has = |secret| workstation.secret(secret).map(|value| !value.is_empty());
+        if has("mariadb.root")? {
+            judge.start_rows()?;
         }
-        judge.wait_served(REPAIR_MAX)?;
-        judge.take_gaps();
+        if has("rabbitmq.password")? {
+            judge.start_python("messages", 1)?;
+        }
+        if has("keystone.admin")? {
+            judge.start_python("tokens", 2)?;
+        }
+        judge.begin_counting()?;
         for host in lab.hosts() {
-            let (host, shared) = (host.clone(), Arc::downgrade(&judge.notes));
+            let (host, shared) = (host.clone(), Arc::downgrade(&judge.silences));
             std::thread::spawn(move || follow_status(&host, &shared));
         }
         Ok(judge)
     }
 
-    fn add_client(&mut self, client: &Client) -> Result<(), LabError> {
-        self.open_log(client.clone());
-        self.start_client(client)
-    }
-
-    fn open_log(&self, client: Client) {
-        let log = Log {
-            served_at: Instant::now(),
-            requests: Requests::none(client.pause()),
-            outages: Vec::new(),
-            lost: 0,
-            error: String::new(),
-            acknowledged: BTreeSet::new(),
-            client,
-        };
-        lock(&self.notes).logs.insert(log.client.name(), log);
-    }
-
-    /// Adds a client of each application, and waits until all clients are served. The counts then begin again.
-    pub fn watch(&self, deployments: &[Deployment]) -> Result<(), LabError> {
-        for deployment in deployments {
-            let client = Client::Application(deployment.account().clone());
-            if lock(&self.notes).logs.contains_key(client.name()) {
-                return Err(failure(format!("{} is already a client", client.name())));
-            }
-            self.open_log(client);
-            self.start_visitor(deployment);
+    /// A judge without clients, which does not ask `status`. It suits a cluster whose `status` does not probe the services.
+    #[must_use]
+    pub fn without_probes(lab: &'l Lab) -> Self {
+        Self {
+            lab,
+            workstation: None,
+            logs: Mutex::default(),
+            silences: Arc::default(),
+            installed: Mutex::default(),
         }
+    }
+
+    pub(crate) fn lab(&self) -> &'l Lab {
+        self.lab
+    }
+
+    pub(crate) fn workstation(&self) -> Result<&Workstation, LabError> {
+        (self.workstation.as_deref()).ok_or_else(|| failure("this site has no site file"))
+    }
+
+    /// Installs an application on the site and makes it a client, unless it is one.
+    pub(crate) fn install(&self, application: Application) -> Result<(), LabError> {
+        if lock(&self.logs).contains_key(application.name()) {
+            return Ok(());
+        }
+        let workstation = self.workstation()?;
+        let accounts = applications::declare(workstation, &[application])?;
+        let deployments =
+            applications::install(self.lab, &accounts, &Endpoint::of_site(workstation))?;
+        self.watch(&deployments)?;
+        lock(&self.installed).extend(deployments);
+        Ok(())
+    }
+
+    /// Adds a client to which all rules apply.
+    fn add(&self, name: &'static str, source: Source, history: History, pause: Duration) {
+        lock(&self.silences).watched.insert(name, history.clone());
+        self.open_log(name, source, history, pause);
+    }
+
+    fn open_log(&self, name: &'static str, source: Source, history: History, pause: Duration) {
+        let log = Log {
+            source,
+            history,
+            pause,
+            counted_at: Instant::now(),
+            consumed: BTreeSet::new(),
+            lost: 0,
+        };
+        lock(&self.logs).insert(name, log);
+    }
+
+    fn begin_counting(&self) -> Result<(), LabError> {
         self.wait_served(REPAIR_MAX)?;
         self.take_counts();
         Ok(())
     }
 
+    /// Adds an SQL client that measures outages. It gives up on a slow server, so the second rule does not apply to it.
+    pub(crate) fn measure(&self, name: &'static str, target: Target, workload: Workload) {
+        let (namespace, settings) = (self.lab.namespace_file(), Arc::new(move || target.clone()));
+        let client = Client::with(&namespace, settings, workload, first_number());
+        let history = History::clone(&client);
+        self.open_log(name, Source::Sql(client), history, workload.pause);
+    }
+
+    /// Makes a publisher its client of messages, in place of an earlier one.
+    pub(crate) fn follow_queue(&self, publisher: Publisher) {
+        let history = publisher.history.clone();
+        self.open_log(
+            "messages",
+            Source::Queue(publisher),
+            history,
+            Duration::ZERO,
+        );
+    }
+
+    /// While this is set, no SQL client keeps a connection open.
+    pub(crate) fn use_short_sessions(&self, is_set: bool) {
+        for log in lock(&self.logs).values() {
+            if let Source::Sql(client) = &log.source {
+                client.use_short_sessions(is_set);
+            }
+        }
+    }
+
+    /// Adds a client of each application, and waits until all clients are served. The counts then begin again.
+    pub fn watch(&self, deployments: &[Deployment]) -> Result<(), LabError> {
+        for deployment in deployments {
+            let name = deployment.account().application.name();
+            if lock(&self.logs).contains_key(name) {
+                return Err(failure(format!("{name} is already a client")));
+            }
+            self.start_visitor(deployment);
+        }
+        self.begin_counting()
+    }
+
     /// If the site has Nova, adds a client of its API, its conductors and its schedulers.
-    pub fn with_calls(mut self) -> Result<Self, LabError> {
-        if !self.workstation.secret("keystone.nova")?.is_empty() {
-            self.add_client(&Client::Nova)?;
-            self.wait_served(REPAIR_MAX)?;
-            self.take_gaps();
+    pub fn with_calls(self) -> Result<Self, LabError> {
+        if let Some(workstation) = &self.workstation
+            && !workstation.secret("keystone.nova")?.is_empty()
+        {
+            self.start_python("nova", 2)?;
+            self.begin_counting()?;
         }
         Ok(self)
     }
 
-    /// How many acknowledged writes were found missing.
+    /// How many writes were acknowledged.
+    #[must_use]
+    pub fn acknowledged(&self) -> usize {
+        let histories = self.histories().into_values();
+        histories.map(|history| history.acknowledged()).sum()
+    }
+
+    /// How many of them were found missing.
     #[must_use]
     pub fn lost(&self) -> usize {
-        lock(&self.notes).logs.values().map(|it| it.lost).sum()
+        lock(&self.logs).values().map(|log| log.lost).sum()
+    }
+
+    /// Each client's requests.
+    pub(crate) fn histories(&self) -> BTreeMap<&'static str, History> {
+        let logs = lock(&self.logs);
+        (logs.iter().map(|(name, log)| (*name, log.history.clone()))).collect()
     }
 
     /// When each client's outages began and ended, in seconds from then.
     #[must_use]
     pub fn outages_since(&self, since: Instant) -> BTreeMap<&'static str, Vec<[f64; 2]>> {
-        let of = |log: &Log| {
-            let present =
-                (log.served_at.elapsed() > RHYTHM).then(|| [log.served_at, Instant::now()]);
-            log.outages
-                .iter()
-                .chain(&present)
-                .filter(|it| it[1] > since)
-                .map(|it| it.map(|at| at.duration_since(since).as_secs_f64()))
-                .collect()
+        let seconds = |gap: Outage| {
+            [gap.last_success, gap.first_success].map(|at| (at - since).as_secs_f64())
         };
-        lock(&self.notes)
-            .logs
-            .iter()
-            .map(|(client, it)| (*client, of(it)))
-            .collect()
+        let outages = |log: &Log| {
+            let gaps = log.history.gaps_since(since).into_iter();
+            let usual = RHYTHM.min(log.pause * 4);
+            Vec::from_iter(gaps.filter(|gap| gap.length() > usual).map(seconds))
+        };
+        let logs = lock(&self.logs);
+        (logs.iter().map(|(name, log)| (*name, outages(log)))).collect()
     }
 
     /// Waits until each client has been served after this call.
     pub fn wait_served(&self, patience: Duration) -> Result<(), LabError> {
         let began = Instant::now();
-        let unserved = || {
-            let notes = lock(&self.notes);
-            let unserved = notes.logs.iter().filter(|(_, it)| it.served_at <= began);
-            Vec::from_iter(unserved.map(|(client, it)| format!("{client}: {}", it.error)))
+        let is_unserved = |(_, history): &(&str, History)| {
+            !history.wait_success(began, patience.saturating_sub(began.elapsed()))
         };
-        until("the judge's clients are served", patience, 100, || {
-            Ok(unserved().is_empty())
-        })
-        .map_err(|error| failure(format!("{error}: {}", unserved().join("; "))))
+        let unserved = self.histories().into_iter().filter(is_unserved);
+        let describe =
+            |(name, history): (&str, History)| format!("{name}: {}", history.last_error());
+        match Vec::from_iter(unserved.map(describe)).join("; ").as_str() {
+            "" => Ok(()),
+            errors => Err(failure(format!(
+                "timed out waiting until the judge's clients are served: {errors}"
+            ))),
+        }
     }
 
     /// Each client's requests since the counts were last taken. A client that is still unserved has waited until now.
     pub fn take_counts(&self) -> Counts {
         let take = |log: &mut Log| {
-            let empty = Requests::none(log.client.pause());
-            let mut requests = std::mem::replace(&mut log.requests, empty);
-            requests.longest_gap = requests.longest_gap.max(log.served_at.elapsed());
-            requests
+            let since = std::mem::replace(&mut log.counted_at, Instant::now());
+            let gaps = log.history.gaps_since(since);
+            let lengths = Vec::from_iter(gaps.into_iter().map(Outage::length));
+            Requests::count(&lengths, &log.history.errors_since(since), log.pause)
         };
-        lock(&self.notes)
-            .logs
-            .iter_mut()
-            .map(|(client, log)| (*client, take(log)))
-            .collect()
+        let mut logs = lock(&self.logs);
+        (logs.iter_mut().map(|(name, log)| (*name, take(log)))).collect()
     }
 
     /// Takes the counts, and returns each client's longest time without an answer.
@@ -227,9 +282,18 @@ impl<'l> Judge<'l> {
     /// Call this after a repair. Returns the breaches of the rules since the last call.
     #[must_use]
     pub fn breaches(&self) -> Vec<String> {
-        let (began, mut all) = (Instant::now(), Vec::new());
+        let unrepaired = self.wait_repaired().err().map(|error| error.to_string());
+        (unrepaired.into_iter().chain(self.losses_and_silences())).collect()
+    }
+
+    /// The third rule.
+    pub(crate) fn wait_repaired(&self) -> Result<(), LabError> {
+        let began = Instant::now();
+        let Some(workstation) = &self.workstation else {
+            return self.wait_served(REPAIR_MAX);
+        };
         // A lab can have spare and retired hosts.
-        let site = self.workstation.read("site.toml").unwrap_or_default();
+        let site = workstation.read("site.toml").unwrap_or_default();
         let is_listed = |host: &&Host| {
             site.lines()
                 .any(|it| it.trim_start_matches('"').split([' ', '.']).next() == Some(host.name()))
@@ -237,63 +301,51 @@ impl<'l> Judge<'l> {
         let hosts = Vec::from_iter(self.lab.hosts().iter().filter(is_listed));
         let is_well = || Ok(!hosts.is_empty() && hosts.iter().copied().all(says_all_is_well));
         let repaired = self.wait_served(REPAIR_MAX).and_then(|()| {
-            until(
-                "`status` exits with 0 on all hosts",
-                REPAIR_MAX.saturating_sub(began.elapsed()),
-                500,
-                is_well,
-            )
+            let left = REPAIR_MAX.saturating_sub(began.elapsed());
+            until("`status` exits with 0 on all hosts", left, 500, is_well)
         });
-        let problems = || {
-            hosts
-                .iter()
-                .find_map(|it| {
-                    it.shell("timeout 5 quorate status | sed '/^Cluster/,$d'")
-                        .ok()
-                })
-                .unwrap_or_default()
-        };
-        all.extend(
-            repaired
-                .err()
-                .map(|error| format!("{error}: {}", problems())),
-        );
-        all.extend(self.losses_and_silences());
-        all
+        repaired.map_err(|error| {
+            let script = "timeout 5 quorate status | sed '/^Cluster/,$d'";
+            let problems = hosts.iter().find_map(|host| host.shell(script).ok());
+            failure(format!("{error}: {}", problems.unwrap_or_default()))
+        })
+    }
+
+    /// Reads back what each client has written, and returns how many acknowledged writes each has lost.
+    pub(crate) fn count_losses(&self) -> Result<BTreeMap<&'static str, usize>, LabError> {
+        let mut losses = BTreeMap::new();
+        for (name, log) in lock(&self.logs).iter_mut() {
+            let acknowledged = log.history.numbers();
+            let Some(&last) = acknowledged.last() else {
+                continue;
+            };
+            let stored = (self.read_back(name, &log.source, last))
+                .map_err(|error| failure(format!("{name}: cannot read what is stored: {error}")))?;
+            let Some(mut stored) = stored else { continue };
+            if *name == "messages" {
+                log.consumed.append(&mut stored);
+                stored.clone_from(&log.consumed);
+            }
+            log.lost = acknowledged.difference(&stored).count();
+            losses.extend((log.lost > 0).then_some((*name, log.lost)));
+        }
+        Ok(losses)
+    }
+
+    /// The breaches of the second rule since the last call.
+    pub(crate) fn take_silences(&self) -> Vec<String> {
+        Vec::from_iter(std::mem::take(&mut lock(&self.silences).untold).into_values())
     }
 
     /// The breaches of the first two rules.
     #[must_use]
     pub fn losses_and_silences(&self) -> Vec<String> {
-        let mut all = Vec::new();
-        let logs = Vec::from_iter(
-            lock(&self.notes)
-                .logs
-                .values()
-                .map(|log| (log.client.clone(), log.acknowledged.clone())),
-        );
-        for (client, acknowledged) in logs {
-            let name = client.name();
-            let Some(stored) = self.stored(&client) else {
-                continue;
-            };
-            match stored.map(|stored| acknowledged.difference(&stored).count()) {
-                Ok(0) => {}
-                Ok(lost) => {
-                    lock(&self.notes)
-                        .logs
-                        .entry(name)
-                        .and_modify(|it| it.lost = lost);
-                    all.push(format!(
-                        "{name}: {lost} of {} acknowledged writes are lost",
-                        acknowledged.len()
-                    ));
-                }
-                Err(error) => all.push(format!("{name}: cannot read what is stored: {error}")),
-            }
-        }
-        all.extend(std::mem::take(&mut lock(&self.notes).untold).into_values());
-        all
+        let describe = |(name, lost)| format!("{name}: {lost} acknowledged writes are lost");
+        let losses = match self.count_losses() {
+            Ok(losses) => losses.into_iter().map(describe).collect(),
+            Err(error) => vec![error.to_string()],
+        };
+        [losses, self.take_silences()].concat()
     }
 
     /// Prints and returns the counts of a case. Panics if a rule was broken.
@@ -308,15 +360,6 @@ impl<'l> Judge<'l> {
     }
 }
 
-impl Drop for Judge<'_> {
-    fn drop(&mut self) {
-        for child in &mut self.children {
-            let _ = child.kill();
-            let _ = child.wait();
-        }
-    }
-}
-
 fn says_all_is_well(host: &Host) -> bool {
     host.frozen().is_ok_and(|it| !it)
         && host
@@ -324,32 +367,26 @@ fn says_all_is_well(host: &Host) -> bool {
             .is_ok_and(|it| it.status.success())
 }
 
-fn follow_status(host: &Host, shared: &Shared) {
+fn follow_status(host: &Host, shared: &Weak<Mutex<Silences>>) {
     let mut told_at = Instant::now();
-    while let Some(has_gap) = shared.upgrade().map(|it| {
-        lock(&it)
-            .logs
-            .values()
-            .any(|it| it.served_at.elapsed() > RHYTHM)
-    }) {
+    while let Some(watched) = shared.upgrade().map(|it| lock(&it).watched.clone()) {
         let asked_at = Instant::now();
+        let has_gap = (watched.values()).any(|history| history.served_at().elapsed() > RHYTHM);
         if has_gap && !says_all_is_well(host) {
             told_at = Instant::now();
         }
-        if let Some(notes) = shared.upgrade() {
-            let Notes { logs, untold, .. } = &mut *lock(&notes);
-            for (client, log) in logs.iter().filter(|(_, it)| {
-                asked_at.saturating_duration_since(it.served_at.max(told_at)) >= UNTOLD_MAX
-            }) {
-                let seconds = log.served_at.elapsed().as_secs();
-                untold.insert(
-                    client,
-                    format!(
-                        "{client}: unserved for {seconds} s, while `status` exits with 0 on {}: {}",
-                        host.name(),
-                        log.error
-                    ),
+        for (client, history) in watched {
+            let served_at = history.served_at();
+            if asked_at.saturating_duration_since(served_at.max(told_at)) >= UNTOLD_MAX
+                && let Some(silences) = shared.upgrade()
+            {
+                let breach = format!(
+                    "{client}: unserved for {} s, while `status` exits with 0 on {}: {}",
+                    served_at.elapsed().as_secs(),
+                    host.name(),
+                    history.last_error()
                 );
+                lock(&silences).untold.insert(client, breach);
             }
         }
         std::thread::sleep(Duration::from_secs(2));

@@ -29,22 +29,20 @@ impl Requests {
         self.longest_gap.saturating_sub(self.pause)
     }
 
-    pub(super) fn none(pause: Duration) -> Self {
-        Self {
-            pause,
-            ..Self::default()
+    /// `gaps` has the time before each success, and then the time since the last one.
+    pub(super) fn count(gaps: &[Duration], errors: &[String], pause: Duration) -> Self {
+        let mut distinct = Vec::new();
+        for error in errors {
+            if distinct.len() < ERRORS_MAX && !distinct.contains(error) {
+                distinct.push(error.clone());
+            }
         }
-    }
-
-    pub(super) fn count_success(&mut self, gap: Duration) {
-        self.succeeded += 1;
-        self.longest_gap = self.longest_gap.max(gap);
-    }
-
-    pub(super) fn count_failure(&mut self, error: &str) {
-        self.failed += 1;
-        if self.errors.len() < ERRORS_MAX && !self.errors.iter().any(|known| known == error) {
-            self.errors.push(error.to_owned());
+        Self {
+            succeeded: gaps.len().saturating_sub(1),
+            failed: errors.len(),
+            longest_gap: gaps.iter().copied().max().unwrap_or_default(),
+            pause,
+            errors: distinct,
         }
     }
 }
@@ -74,13 +72,9 @@ mod tests {
 
     #[test]
     fn every_failure_counts_and_the_pause_is_no_wait() {
-        let mut requests = Requests::none(Duration::from_millis(500));
-        requests.count_success(Duration::from_millis(600));
-        for error in ["a", "a", "b", "c", "d"] {
-            requests.count_failure(error);
-        }
-        requests.count_success(Duration::from_millis(4500));
-        requests.count_success(Duration::from_millis(700));
+        let gaps = [600, 4500, 700, 100].map(Duration::from_millis);
+        let errors = ["a", "a", "b", "c", "d"].map(str::to_owned);
+        let requests = Requests::count(&gaps, &errors, Duration::from_millis(500));
         assert_eq!(
             requests.to_string(),
             "5 of 8 requests failed, longest wait 4.0 s (a; b; c)"

@@ -9,15 +9,14 @@ mod slow {
     use quorate_e2e::cluster::Quorate;
     use quorate_e2e::galera::{self, Agents, CONTROLLERS, Services, Site};
     use quorate_e2e::scenario::galera::GaleraScenario;
-    use quorate_e2e::{Fault, Judge, Scenario};
+    use quorate_e2e::{Fault, Judge, Scenario, SiteKind};
     use quorate_lab::{Host, Lab};
     use serde_json::Value;
 
     const PATIENCE: Duration = Duration::from_secs(120);
 
     fn program() -> PathBuf {
-        let test = std::env::current_exe().unwrap();
-        test.parent().unwrap().with_file_name("quorate")
+        crate::common::program().expect("`cargo xtask e2e` builds it")
     }
 
     fn lab(name: &str) -> Option<Lab> {
@@ -34,7 +33,7 @@ mod slow {
     }
 
     fn form(lab: &Lab) -> Quorate<'_> {
-        Quorate::attach(lab, &CONTROLLERS, 1000).unwrap()
+        Quorate::attach(lab, &CONTROLLERS).unwrap()
     }
 
     /// `tables` are added to the site file.
@@ -163,9 +162,7 @@ mod slow {
             return;
         };
         let cluster = form(&lab);
-        let judge = judge(&lab);
-
-        let scenario = GaleraScenario::start(&lab, &cluster, Agents::Native).unwrap();
+        let mut scenario = GaleraScenario::on_site(&lab, &cluster, &program()).unwrap();
         scenario.settle().unwrap();
         let [survivor, victim, _] = lab.hosts() else {
             unreachable!()
@@ -173,7 +170,7 @@ mod slow {
         let joins = || quorate_model::services::joins(&server_log(victim));
         let before = joins().len();
         for round in 1..=100 {
-            victim.run(["pkill", "-KILL", "-x", "mariadbd"]).unwrap();
+            Fault::Kill("mariadbd".into()).inject(victim).unwrap();
             until(survivor, "the eviction", |_| {
                 log_lines(survivor, "Evicting node") >= round
             });
@@ -185,8 +182,9 @@ mod slow {
             100,
             "{joins:?}"
         );
-        assert_eq!(scenario.audit().unwrap(), [""; 0]);
-        judge.approve(lab.name());
+        scenario.judge().approve(lab.name());
+        // Its checks cover the transfers and the writers of the whole test.
+        scenario.pass(SiteKind::Database, "unchanged");
     }
 
     #[test]
@@ -291,10 +289,7 @@ mod slow {
         until(first, "both servers", is_whole);
         let judge = judge(&lab);
 
-        second
-            .set_bmc_mode(quorate_lab::BmcMode::Unreachable)
-            .unwrap();
-        second.power_off().unwrap();
+        Fault::PullCord.inject(second).unwrap();
         until(first, "the loss of Galera's quorum", |it| {
             it["members"][0]["state"] == "non-primary"
         });
@@ -323,9 +318,7 @@ mod slow {
     fn every_haproxy_follows_the_writer() {
         let Some(lab) = lab("test-route") else { return };
         let cluster = form(&lab);
-        let judge = judge(&lab);
-
-        let mut scenario = GaleraScenario::start(&lab, &cluster, Agents::Native).unwrap();
+        let mut scenario = GaleraScenario::on_site(&lab, &cluster, &program()).unwrap();
         let [first, second, _] = lab.hosts() else {
             unreachable!()
         };
@@ -336,26 +329,23 @@ mod slow {
                     .is_some_and(|it| open_servers(host) == [it])
             })
         };
-        for fault in [Fault::Switchover, Fault::ServerKilled, Fault::ProxyKilled] {
-            let result = scenario.run(fault, &mut |_| ()).unwrap();
-            assert_eq!(result.problems, [""; 0], "{fault:?}");
-            assert!(all_agree(&report(first)), "{fault:?}");
+        for case in ["switchover", "server-killed", "proxy-killed"] {
+            scenario.pass(SiteKind::Database, case);
+            assert!(all_agree(&report(first)), "{case}");
         }
         let writer = lab.host(report(first)["writer"].as_str().unwrap()).unwrap();
-        judge.approve(lab.name());
-        drop(judge);
+        drop(scenario);
         // From here on no daemon or monitor helps.
         first.run(["quorate", "maintenance", "on"]).unwrap();
-        for host in lab.hosts() {
-            host.run(["pkill", "-STOP", "-f", "^/usr/sbin/quorate run"])
-                .unwrap();
-        }
+        Fault::Hang("daemon".into())
+            .inject_all(lab.hosts())
+            .unwrap();
         for verb in ["reload", "restart"] {
             second.run(["systemctl", verb, "haproxy"]).unwrap();
             std::thread::sleep(Duration::from_secs(1));
             assert_eq!(open_servers(second), [writer.name()], "{verb}");
         }
-        writer.run(["pkill", "-KILL", "-x", "mariadbd"]).unwrap();
+        Fault::Kill("mariadbd".into()).inject(writer).unwrap();
         let began = Instant::now();
         while !open_servers(second).is_empty() {
             assert!(

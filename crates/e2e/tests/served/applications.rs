@@ -1,6 +1,7 @@
 //! Real applications on the database site.
 
 use quorate_e2e::Counts;
+use quorate_e2e::Fault;
 use quorate_e2e::applications::{self, Application, Deployment, Endpoint, Visitor};
 use quorate_e2e::galera::Services;
 use quorate_e2e::saved::wait_healthy;
@@ -70,7 +71,7 @@ fn counted(scene: &Scene<'_>, name: &str, case: impl FnOnce()) -> Counts {
 fn writer_loses_power(scene: &Scene<'_>, host: &Host) {
     let [writer, other] = scene.roles();
     assert_eq!(writer.name(), host.name());
-    writer.pull_cord().unwrap();
+    Fault::PullCord.inject(writer).unwrap();
     until("the other server is the writer", || {
         scene.list("status", "galera")[0]["writer"] == other.name()
     });

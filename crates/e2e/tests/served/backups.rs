@@ -1,5 +1,6 @@
 //! A site's backups when their files, logs or destination are taken away.
 
+use quorate_e2e::Fault;
 use quorate_e2e::galera::Services;
 use quorate_lab::Host;
 
@@ -122,7 +123,7 @@ fn long_lock(scene: &Scene<'_>) {
     });
     scene.switch_over();
     assert_eq!(invocation(host, JOBS), before);
-    super::signal(host, JOBS, "KILL");
+    Fault::Kill(format!("{JOBS}.service")).inject(host).unwrap();
     until("the interruption is reported", || {
         scene.quorate("status").contains("it was interrupted")
     });

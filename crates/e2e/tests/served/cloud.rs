@@ -1,5 +1,6 @@
 //! A cloud with one controller, set up without Quorate, becomes a site.
 
+use quorate_e2e::Fault;
 use quorate_e2e::moving::PASSWORD;
 use quorate_e2e::saved::{bare_hosts, wait_healthy, with_openstack};
 use quorate_e2e::scenario::openstack::{add_services, compute};
@@ -310,7 +311,7 @@ fn a_single_controller_becomes_a_site() {
     first
         .shell("grep -q 'Dump completed' /var/backups/quorate-migrations/nova-*.sql")
         .unwrap();
-    old.power_off().unwrap();
+    Fault::PowerOff.inject(old).unwrap();
 
     let _compute = compute::start_with(
         &workstation,
@@ -337,7 +338,7 @@ fn a_single_controller_becomes_a_site() {
     wait_healthy(&lab).unwrap();
     scene.judged("the pulled cord", |scene| {
         let [lost, other] = scene.gather();
-        lost.pull_cord().unwrap();
+        Fault::PullCord.inject(lost).unwrap();
         scene.wait_for_move(other);
         user.boot("alone");
         lost.plug_cord().unwrap();

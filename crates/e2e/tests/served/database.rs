@@ -1,5 +1,6 @@
 //! What an administrator does to a Galera site's accounts and tables.
 
+use quorate_e2e::Fault;
 use quorate_e2e::backup::Administrator;
 use quorate_e2e::galera::Services;
 use quorate_lab::Host;
@@ -76,7 +77,7 @@ fn servers_keep_a_new_partitioned_table_and_a_damaged_one_is_not_copied() {
         scene.judged("a power cut soon after the table is created", |scene| {
             let [writer, other] = scene.roles();
             sql(writer, "USE demo; CREATE TABLE parts (n INT PRIMARY KEY) PARTITION BY HASH (n) PARTITIONS 2; INSERT INTO parts VALUES (1), (2); DO SLEEP(5)");
-            other.power_off().unwrap();
+            Fault::PowerOff.inject(other).unwrap();
             until("its server is back", || {
                 let _ = other.powered().map(|it| it || other.power_on().is_ok());
                 other.run(["mariadb", "-e", "SELECT 1 FROM mysql.db"]).is_ok()
@@ -97,7 +98,7 @@ fn servers_keep_a_new_partitioned_table_and_a_damaged_one_is_not_copied() {
                 shown.contains("would lose them too")
                     && !shown.contains(&format!("the data of {}", writer.name()))
             );
-            assert!(quorate_e2e::soak_script(writer, &["open_tables"]).is_err());
+            assert!(quorate_e2e::soak_script(writer, "open_tables").is_err());
             other.shell("quorate --yes database repair").unwrap();
             assert_eq!(sql(writer, COUNT), "2");
         });
@@ -256,7 +257,7 @@ fn events(scene: &Scene<'_>) {
     runs_only_on(second);
     first.run(["quorate", "database", "backup"]).unwrap();
     assert_eq!(restored(first, "latest", all), wanted);
-    second.run(["pkill", "-KILL", "-x", "mariadbd"]).unwrap();
+    Fault::Kill("mariadbd".into()).inject(second).unwrap();
     until("the writer has moved", || {
         scene.list("status", "galera")[0]["writer"] == first.name()
     });

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
+use quorate_e2e::Fault;
 use quorate_e2e::galera::{Services, Site};
 use quorate_e2e::moving::{Clients, OldServer, PASSWORD, SHOP};
 use quorate_lab::run::run;
@@ -128,7 +129,7 @@ fn following_survives_failovers_and_interruptions() {
             old.shell("timeout 8 mariadb --no-defaults -S socket -e 'LOCK TABLE shop.legacy WRITE; DO SLEEP(8)' >/dev/null 2>&1 &").unwrap();
             writer.shell("systemd-run -q quorate database cutover --yes").unwrap();
             until("the source is being frozen", || old.sql("SHOW CREATE USER shop").unwrap().contains("LOCK"));
-            writer.pull_cord().unwrap();
+            Fault::PullCord.inject(writer).unwrap();
             until("the writer has moved", || scene.list("status", "galera")[0]["writer"] == other.name());
             scene.wait_following(&clients);
             writer.plug_cord().unwrap();
@@ -463,7 +464,7 @@ fn in_place_the_newest_server_is_the_source() {
             .lab
             .hosts()
             .iter()
-            .for_each(|it| it.pull_cord().unwrap());
+            .for_each(|it| Fault::PullCord.inject(it).unwrap());
         for host in scene.lab.hosts() {
             host.plug_cord().and_then(|()| host.wait_ready()).unwrap();
             host.shell("rm -rf /etc/quorate /var/lib/quorate* /var/backups/quorate")

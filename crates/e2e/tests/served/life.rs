@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use quorate_e2e::Fault;
 use quorate_e2e::galera::{CONTROLLERS, Services, Site, TIEBREAKER};
 use quorate_e2e::saved::with_openstack;
 use quorate_e2e::{Judge, Workstation};
@@ -76,8 +77,8 @@ fn live(distribution: &str) {
     life.up("a controller is added", &[]);
     assert_eq!(servers(), before);
 
-    first.pull_cord().unwrap();
-    super::hardware::wait_for_release(second, first);
+    Fault::PullCord.inject(first).unwrap();
+    super::wait_for_release(second, first);
     life.judge.wait_served(PATIENCE).unwrap();
     eprintln!("the power loss itself: {:.1?}", life.judge.take_gaps());
     let closed = format!(
@@ -97,11 +98,11 @@ fn live(distribution: &str) {
     life.remove(tiebreaker);
     life.add(next, "tiebreaker");
     life.up("the tiebreaker is replaced", &["--yes"]);
-    tiebreaker.pull_cord().unwrap();
+    Fault::PullCord.inject(tiebreaker).unwrap();
 
     life.remove(next);
     life.up("the tiebreaker is retired", &["--yes"]);
-    next.pull_cord().unwrap();
+    Fault::PullCord.inject(next).unwrap();
     assert_eq!(server(second), before[1]);
 
     life.rotate_secrets(second);
@@ -180,7 +181,7 @@ impl Life<'_> {
         let cookie = old("rabbitmq.cookie");
         assert_eq!(old("fencing"), BMC_PASSWORD);
         for host in self.lab.hosts().iter().filter(|it| it.powered().unwrap()) {
-            host.set_bmc_mode(BmcMode::WrongPassword).unwrap();
+            Fault::Bmc(BmcMode::WrongPassword).inject(host).unwrap();
         }
         let text = format!(
             "fencing = 'changed'\n'tls.ca.2' = {:?}\n'backup.key' = '{} {}'\n",
@@ -230,7 +231,7 @@ fn brokers_that_wait_for_a_reinstalled_host_are_recovered() {
             |_| {
                 [first, second]
                     .iter()
-                    .for_each(|it| it.power_off().unwrap());
+                    .for_each(|it| Fault::PowerOff.inject(it).unwrap());
                 super::plans::reinstall(lost);
                 [first, second].iter().for_each(|it| it.power_on().unwrap());
                 until("`status` gives the command", || {

@@ -1,18 +1,12 @@
 //! Faults of running sites, under the outside judge.
 
-mod address;
 mod applications;
 mod backups;
-mod broker_data;
-mod broker_faults;
-mod capture;
 mod cloud;
 mod connect;
 mod database;
 mod hangs;
-mod hardware;
 mod import;
-mod leases;
 mod life;
 mod load;
 mod neighbours;
@@ -23,7 +17,6 @@ mod restores;
 mod scripts;
 mod services;
 pub(crate) mod suite;
-mod survivor;
 mod upgrade;
 mod waits;
 
@@ -76,9 +69,15 @@ fn until(what: &str, is_so: impl Fn() -> bool) {
     eprintln!("after {:.1?}: {what}", began.elapsed());
 }
 
-fn signal(host: &Host, unit: &str, name: &str) {
-    host.run(["systemctl", "kill", "--signal", name, unit])
-        .unwrap();
+fn wait_for_release(witness: &Host, lost: &Host) {
+    until("the lease has ended", || {
+        let status = witness
+            .shell("quorate --json status; true")
+            .unwrap_or_default();
+        let status: Value = serde_json::from_str(&status).unwrap_or_default();
+        let mut nodes = status["nodes"].as_array().into_iter().flatten();
+        nodes.any(|it| it["name"] == lost.name() && it["is_released"] == true)
+    });
 }
 
 /// It changes when the unit starts again.

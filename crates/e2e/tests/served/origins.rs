@@ -1,5 +1,6 @@
 //! Imports from what other managers have built.
 
+use quorate_e2e::Fault;
 use quorate_e2e::cluster::Peer;
 use quorate_e2e::moving::{PASSWORD, SHOP};
 use quorate_e2e::saved::{bare_hosts, with_openstack};
@@ -145,7 +146,7 @@ fn keystone_with_kollas_layout_keeps_its_tokens_and_credentials() {
         0,
         "The site serves",
     );
-    old.power_off().unwrap();
+    Fault::PowerOff.inject(old).unwrap();
     up(&workstation, &["--yes"], 0, "The site is up");
     let judge = Judge::start(&lab, &program).unwrap();
     user.origin = format!("https://{VIRTUAL_ADDRESS}");

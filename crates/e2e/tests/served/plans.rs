@@ -3,6 +3,7 @@
 use std::io::{BufRead, BufReader};
 use std::process::Stdio;
 
+use quorate_e2e::Fault;
 use quorate_e2e::galera::Services;
 use quorate_lab::Host;
 
@@ -94,7 +95,7 @@ impl Scene<'_> {
 /// Leaves the host with its packages, and with nothing of the site.
 pub(super) fn reinstall(host: &Host) {
     host.shell("systemctl -q disable quorate quorate-watch quorate-renew quorate-firewall; systemctl -q disable quorate-backup-store; sync -f /etc").unwrap();
-    host.power_off().unwrap();
+    Fault::PowerOff.inject(host).unwrap();
     host.power_on().unwrap();
     host.wait_ready().unwrap();
     host.shell("rm -rf /etc/quorate /etc/ssl/quorate /var/lib/quorate* /var/lib/mysql/* /var/lib/rabbitmq/mnesia /var/backups/quorate /usr/sbin/quorate; sync -f /etc").unwrap();
@@ -244,7 +245,7 @@ fn down_and_reinstalled(scene: &Scene<'_>) {
         );
     };
     power("unplug");
-    super::hardware::wait_for_release(other, lost);
+    super::wait_for_release(other, lost);
     scene.refuses(
         (SECRETS, "= \"root\"", "= \"newer\""),
         &["--yes"],
@@ -289,7 +290,7 @@ fn second_level(scene: &Scene<'_>) {
             .unwrap()
     };
     port(624);
-    lost.freeze().unwrap();
+    Fault::Freeze.inject(lost).unwrap();
     until("the second level has fenced", || !lost.frozen().unwrap());
     port(623);
     until("the history names it", || {

@@ -1,16 +1,55 @@
-//! The judge fails on version 1.0.0. Its site is then upgraded under the judge.
+//! Sites of earlier releases are upgraded under the judge.
 
-use std::time::Duration;
+use std::path::Path;
 
-use quorate_e2e::Judge;
-use quorate_e2e::galera::{Services, Site};
+use quorate_e2e::cluster::Quorate;
+use quorate_e2e::galera::{CONTROLLERS, Services, Site};
 use quorate_e2e::releases::Release;
 use quorate_e2e::saved::{wait_healthy, with_openstack};
+use quorate_e2e::scenario::galera::GaleraScenario;
+use quorate_e2e::{Judge, Scenario, SiteKind};
 use quorate_lab::Lab;
 
-use super::{PATIENCE, Scene, signal, until};
+use super::services::pause_keystone;
+use super::{PATIENCE, Scene, until};
 use crate::common;
 
+#[test]
+fn a_site_of_the_last_release_is_upgraded_by_up_and_loses_a_host() {
+    let program = common::program().expect("`cargo xtask e2e` builds it");
+    let Some(released) = Release::FOURTH.program(env!("CARGO_TARGET_TMPDIR")) else {
+        return;
+    };
+    let Some(lab) = common::or_skip(Lab::up(&Site::hosts("test-served"))) else {
+        return;
+    };
+    let site = Site::open(&lab, &released).unwrap();
+    site.write(Services::Database, 1000).unwrap();
+    site.up().unwrap();
+    wait_healthy(&lab).unwrap();
+    let scene = Scene {
+        lab: &lab,
+        judge: Judge::start(&lab, &released).unwrap(),
+    };
+    let site = Site::open(&lab, &program).unwrap();
+    scene.case("`up` of this version", |scene| {
+        site.workstation.build().unwrap();
+        until("the level has risen", || {
+            scene.quorate("version").contains("protocol version 4")
+        });
+    });
+    assert!(site.workstation.changes(&[]).unwrap().is_empty());
+    loses_a_host(&lab, &program);
+    scene.judge.approve("a pulled cord");
+}
+
+fn loses_a_host(lab: &Lab, program: &Path) {
+    let cluster = Quorate::attach(lab, &CONTROLLERS).unwrap();
+    let mut scenario = GaleraScenario::on_site(lab, &cluster, program).unwrap();
+    scenario.pass(SiteKind::Database, "power-cord");
+}
+
+/// The judge must fail on version 1.0.0.
 #[test]
 fn a_site_of_version_1_0_hides_an_outage_and_is_upgraded_while_clients_are_served() {
     let program = common::program().expect("`cargo xtask e2e` builds it");
@@ -28,7 +67,7 @@ fn a_site_of_version_1_0_hides_an_outage_and_is_upgraded_while_clients_are_serve
         lab: &lab,
         judge: Judge::start(&lab, &released).unwrap(),
     };
-    hang_keystone(&scene);
+    pause_keystone(&scene, 26);
     let breaches = scene.judge.breaches();
     eprintln!(
         "judge on version 1.0.0: {breaches:?}, {:.1?}",
@@ -76,18 +115,8 @@ fn a_site_of_version_1_0_hides_an_outage_and_is_upgraded_while_clients_are_serve
             .run(["quorate", "galera", "switchover"])
             .unwrap();
     });
-    scene.case("Keystone hangs again", hang_keystone);
-    scene.judged(
-        "the holder's power cord is pulled",
-        super::hardware::holder_loses_power,
-    );
-}
-
-fn hang_keystone(scene: &Scene<'_>) {
-    for (name, seconds) in [("STOP", 26), ("CONT", 0)] {
-        for host in scene.servers() {
-            signal(host, "keystone", name);
-        }
-        std::thread::sleep(Duration::from_secs(seconds));
-    }
+    scene.case("Keystone hangs again", |scene| pause_keystone(scene, 26));
+    // Two judges would take each other's messages.
+    drop(scene);
+    loses_a_host(&lab, &program);
 }

@@ -4,11 +4,12 @@ use std::time::Instant;
 
 use quorate_e2e::galera::Services;
 
-use super::address::FAKETIME;
 use super::database::sql;
 use super::{common, on_site, until};
 
 const SPEED: u64 = 15;
+
+const FAKETIME: &str = "/usr/lib/x86_64-linux-gnu/faketime/libfaketime.so.1";
 
 #[test]
 fn up_and_reboot_wait_while_a_transfer_moves() {

@@ -4,6 +4,7 @@ use std::fs::File;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
+use quorate_e2e::Fault;
 use quorate_lab::Host;
 use quorate_lab::run::{command, run};
 
@@ -69,7 +70,7 @@ pub fn run_until_reset(host: &Host, program: &Path, script: &str) -> Ended {
     while !was_reset() && begun.elapsed() < LIMIT {
         std::thread::sleep(Duration::from_millis(500));
     }
-    host.power_off().unwrap();
+    Fault::PowerOff.inject(host).unwrap();
     let console = String::from_utf8_lossy(&std::fs::read(host.console()).unwrap()).into_owned();
     let told = console
         .lines()

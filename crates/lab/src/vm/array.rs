@@ -19,6 +19,10 @@ const VENDOR: &str = "36001405";
 
 pub(super) const TARGET: &str = "iqn.2026-01.invalid.lab:array";
 pub(super) const INITIATOR_PREFIX: &str = "iqn.2026-01.invalid.lab:";
+/// Its directory in the lab. No host's name can begin with "+".
+pub(crate) const ARRAY: &str = "+array";
+/// The files there that hold the shared disks.
+pub(crate) const SHARED_IMAGES: [&str; 2] = ["data.img", "sbd.img"];
 const INDEX: usize = 9;
 const SBD_DISK_MIB: u64 = 8;
 const BOOT_MAX: Duration = Duration::from_secs(300);
@@ -51,8 +55,7 @@ pub struct Write {
 
 impl Array {
     pub(crate) fn of(layout: &Layout) -> Self {
-        // No host's name can begin with "+".
-        let machine = Host::new(layout, "+array", INDEX, None);
+        let machine = Host::new(layout, ARRAY, INDEX, None);
         let read = READY.len() as u64;
         Self { machine, read }
     }
@@ -93,7 +96,7 @@ impl Array {
     /// The file that holds the data disk.
     #[must_use]
     pub fn data_image(&self) -> PathBuf {
-        self.machine.dir().join("data.img")
+        self.machine.dir().join(SHARED_IMAGES[0])
     }
 
     fn record(&self) -> PathBuf {

@@ -7,7 +7,9 @@ mod image;
 mod machine;
 mod ssh;
 
+pub(crate) use array::{ARRAY, SHARED_IMAGES};
 pub use array::{Array, DATA_DISK, SBD_DISK, Write};
+pub(crate) use image::ensure as image;
 pub(crate) use ssh::{command, forward_socket, is_connected};
 
 use std::fs;

@@ -1,151 +1,84 @@
 //! Galera behind HAProxy under a client's load.
 
 mod bank;
+mod observers;
 mod plan;
 
-use std::time::{Duration, Instant};
+use std::path::Path;
+use std::time::Duration;
 
-use quorate_lab::{Host, Lab, LabError, VIRTUAL_ADDRESS};
+use quorate_lab::{Host, Lab, LabError};
 use quorate_model::services::joins;
 
-use self::bank::Bank;
 pub(crate) use self::bank::SCHEMA as BANK_SCHEMA;
+use self::observers::Observers;
 pub(crate) use self::plan::GaleraPlan;
-use crate::client::Client;
+use crate::Judge;
+use crate::case::{Step, Transfer};
+use crate::client::Workload;
 use crate::cluster::{Cluster, wait_settled};
-use crate::driver::{Aim, Expected, Phases, Progress, Round, Scenario, Step};
-use crate::fault::Fault;
+use crate::driver::{Done, Pace, Round, SESSION, Scenario};
 use crate::galera::{self, Agents};
-use crate::wait::failure;
-
-/// How long the database may be away before a fault counts as not survived.
-const OUTAGE_MAX: Duration = Duration::from_secs(180);
-/// How long a cluster may take until every host is a member again and every server has the data.
-const SETTLE_MAX: Duration = Duration::from_secs(240);
-/// A fault without an effect of its own is watched for so long.
-const QUIET: Duration = Duration::from_secs(8);
-/// The same with Quorate's own agents. Later effects are found while the cluster settles.
-const NATIVE_QUIET: Duration = Duration::from_secs(2);
-/// Gaps up to this length are the client's and the disks' own rhythm.
-const GAP_MAX: Duration = Duration::from_millis(900);
-
-/// How the database that was lost must get its data when it joins again.
-#[derive(Debug, Clone, Copy)]
-enum Transfer {
-    /// Only what it had missed (IST).
-    Incremental,
-    /// Everything (SST).
-    Full,
-    /// Either is right, and so is no join.
-    Either,
-}
+use crate::saved::wait_healthy;
+use crate::wait::{failure, insist};
 
 /// Galera under a client's load.
 pub struct GaleraScenario<'a> {
-    lab: &'a Lab,
     cluster: &'a dyn Cluster,
-    agents: Agents,
-    client: Client,
+    judge: Judge<'a>,
     /// Only with Quorate's own agents.
-    bank: Option<Bank>,
-    /// What the current fault requires.
-    transfer: Transfer,
-    /// How often each server had joined before the current fault.
+    observers: Option<Observers>,
+    /// How often each server had joined before the current case.
     joined_before: Vec<usize>,
 }
 
 impl<'a> GaleraScenario<'a> {
-    /// Waits until the database is served for the first time, and starts the client.
-    pub fn start(lab: &'a Lab, cluster: &'a dyn Cluster, agents: Agents) -> Result<Self, LabError> {
-        let servers = [0, 1].map(|index| lab.hosts()[index].clone());
+    /// Starts a client of a cluster with Debian's agents, and waits until it is served.
+    pub fn with_stock_agents(lab: &'a Lab, cluster: &'a dyn Cluster) -> Result<Self, LabError> {
+        let judge = Judge::without_probes(lab);
+        judge.measure(SESSION, galera::target(lab), Workload::SESSION);
+        Self::start(cluster, judge, None)
+    }
+
+    /// The same on a site that `program` has built.
+    pub fn on_site(
+        lab: &'a Lab,
+        cluster: &'a dyn Cluster,
+        program: &Path,
+    ) -> Result<Self, LabError> {
+        let judge = Judge::start(lab, program)?;
+        // Keystone and the brokers leave no processor time for these.
+        if !judge.histories().contains_key("tokens") {
+            judge.measure(SESSION, galera::target(lab), Workload::SESSION);
+            judge.measure(bank::NAME, galera::target(lab), bank::WORKLOAD);
+        }
+        Self::start(cluster, judge, Some(Observers::start(lab)?))
+    }
+
+    fn start(
+        cluster: &'a dyn Cluster,
+        judge: Judge<'a>,
+        observers: Option<Observers>,
+    ) -> Result<Self, LabError> {
         let scenario = Self {
-            lab,
             cluster,
-            agents,
-            client: Client::start(&lab.namespace_file(), galera::target(lab)),
-            bank: (agents == Agents::Native)
-                .then(|| Bank::start(&lab.namespace_file(), galera::target(lab), servers)),
-            transfer: Transfer::Either,
+            judge,
+            observers,
             joined_before: Vec::new(),
         };
-        if !scenario.client.wait_success(Instant::now(), OUTAGE_MAX) {
-            return Err(scenario.unserved());
-        }
-        Ok(scenario)
+        scenario.wait_served().map(|()| scenario)
     }
 
-    /// What is wrong with the transfers on any server, and whether two servers were writable at once.
-    pub fn audit(&self) -> Result<Vec<String>, LabError> {
-        let mut problems = Vec::new();
-        for server in self.cluster.servers() {
-            problems.extend(
-                self.bank
-                    .as_ref()
-                    .map(|bank| bank.audit(server))
-                    .transpose()?
-                    .unwrap_or_default(),
-            );
-        }
-        Ok(problems)
-    }
-
-    fn unserved(&self) -> LabError {
-        LabError::Client {
-            what: format!("the client got no service: {}", self.client.last_error()),
-        }
-    }
-
-    /// Waits until nothing is left of the last fault: all hosts are members, and every server is synced.
-    pub fn settle(&self) -> Result<(), LabError> {
-        self.lab.heal()?;
-        self.lab.boot()?;
-        wait_settled(self.cluster, SETTLE_MAX)?;
-        let deadline = Instant::now() + SETTLE_MAX;
-        for host in self.cluster.servers() {
-            while let Err(problem) = synced(host) {
-                if Instant::now() > deadline {
-                    return Err(LabError::Client {
-                        what: format!(
-                            "timed out after {} s waiting for {}: {problem}",
-                            SETTLE_MAX.as_secs(),
-                            host.name()
-                        ),
-                    });
-                }
-                std::thread::sleep(Duration::from_millis(500));
-            }
-        }
-        wait_settled(self.cluster, SETTLE_MAX)?;
-        // A state transfer writes files that nobody syncs. On a real machine the disk's own interval is over long
-        // before the next power cut; here it may not be, and Aria does not start on half a log.
-        for host in self.cluster.hosts() {
-            host.run(["sync"])?;
-        }
-        if self
-            .client
-            .wait_steady(Duration::from_secs(2), GAP_MAX, SETTLE_MAX)
-        {
-            return Ok(());
-        }
-        Err(self.unserved())
-    }
-
-    fn active(&self) -> Option<&'a Host> {
-        let mut servers = self.cluster.servers().into_iter();
-        servers.find(|host| host.has_address(VIRTUAL_ADDRESS))
-    }
-
-    /// A switchover is measured by the client that reconnects between transactions.
-    fn planned(&self, step: Step) -> Option<&Bank> {
-        self.bank
+    fn agents(&self) -> Agents {
+        self.observers
             .as_ref()
-            .filter(|_| step.fault == Fault::Switchover)
+            .map_or(Agents::Stock, |_| Agents::Native)
     }
 
     fn check_joins(&self, round: &mut Round<'_>) {
         let mut wholes = Vec::new();
         for (host, before) in self.cluster.servers().iter().zip(&self.joined_before) {
-            for is_whole in joined(host, self.agents).into_iter().skip(*before) {
+            for is_whole in joined(host, self.agents()).into_iter().skip(*before) {
                 let how = match is_whole {
                     true => "SST (full transfer)",
                     false => "IST (incremental transfer)",
@@ -156,15 +89,12 @@ impl<'a> GaleraScenario<'a> {
                 wholes.push(is_whole);
             }
         }
-        let had_full = wholes.contains(&true);
-        let problem = match self.transfer {
-            Transfer::Incremental | Transfer::Full if wholes.is_empty() => {
-                "no database rejoined the cluster"
-            }
-            Transfer::Incremental if had_full => {
+        let problem = match (round.case.rejoins_by, wholes.contains(&true)) {
+            (Some(_), _) if wholes.is_empty() => "no database rejoined the cluster",
+            (Some(Transfer::Ist), true) => {
                 "a database with intact files needed a full state transfer"
             }
-            Transfer::Full if !had_full => {
+            (Some(Transfer::Sst), false) => {
                 "a database without files joined by an incremental transfer"
             }
             _ => return,
@@ -174,135 +104,88 @@ impl<'a> GaleraScenario<'a> {
 }
 
 impl Scenario for GaleraScenario<'_> {
-    fn lab(&self) -> &Lab {
-        self.lab
-    }
-
     fn cluster(&self) -> &dyn Cluster {
         self.cluster
     }
 
-    fn terms(&self) -> (&'static str, &'static str) {
-        ("the virtual IP", "acknowledged rows")
+    fn judge(&self) -> &Judge<'_> {
+        &self.judge
     }
 
-    fn acknowledged(&self) -> usize {
-        self.client.acknowledged() + self.bank.as_ref().map_or(0, Bank::acknowledged)
-    }
-
-    fn wait_served(&self) -> Result<(), LabError> {
-        match self
-            .client
-            .wait_steady(Duration::from_secs(1), GAP_MAX, OUTAGE_MAX)
-        {
-            true => Ok(()),
-            false => Err(self.unserved()),
+    fn pace(&self) -> Pace {
+        Pace {
+            patience: Duration::from_secs(if self.observers.is_some() { 120 } else { 240 }),
+            quiet: Duration::from_secs(if self.observers.is_some() { 2 } else { 8 }),
+            gap_max: Duration::from_millis(900),
+            pause_ms: 200,
         }
     }
 
-    fn prepare(&mut self, step: Step, progress: Progress<'_>) -> Result<Aim, LabError> {
-        let mut rows = plan::FAULTS.iter().chain(plan::NATIVE_FAULTS);
-        let row = rows.find(|row| row.0 == step.fault);
-        let &(fault, place, fenced, transfer) = row.ok_or_else(|| step.refusal())?;
-        self.settle()?;
-        let active = self
-            .active()
-            .ok_or_else(|| failure("no server has the virtual IP"))?;
-        progress(&format!(
-            "{} has the virtual IP; injecting: {}",
-            active.name(),
-            step.title()
-        ));
-        // As with the stock agents, these faults hit the server that has the clients.
-        if self.bank.is_some()
-            && matches!(
-                fault,
-                Fault::ServerKilled | Fault::HostKilled | Fault::PowerCord
-            )
-        {
-            active.run(["quorate", "galera", "switchover", active.name()])?;
-            self.wait_served()?;
+    /// All hosts are members, and every server is synced.
+    fn settle(&self) -> Done {
+        let patience = self.pace().patience;
+        if self.agents() == Agents::Native {
+            self.judge.wait_repaired()?;
+            wait_healthy(self.lab())?;
         }
+        wait_settled(self.cluster, patience)?;
+        for host in self.cluster.servers() {
+            insist(patience, 500, || {
+                synced(host).map_err(|it| failure(format!("{}: {it}", host.name())))
+            })?;
+        }
+        wait_settled(self.cluster, patience)?;
+        // A state transfer writes files that nobody syncs. On a real machine the disk's own interval is over long
+        // before the next power cut; here it may not be, and Aria does not start on half a log.
+        (self.cluster.hosts().iter()).try_for_each(|host| host.run(["sync"]).map(drop))
+    }
+
+    fn prepare(&mut self, round: &mut Round<'_>) -> Done {
         let servers = self.cluster.servers().into_iter();
         self.joined_before = servers
-            .map(|host| joined(host, self.agents).len())
+            .map(|host| joined(host, self.agents()).len())
             .collect();
-        self.transfer = transfer;
-        self.client.pause(self.planned(step).is_some());
-        let other = self.cluster.other_server(active);
-        Ok(Aim::new(active, other, Expected::new(place, fenced)))
-    }
-
-    fn observe(&mut self, round: &mut Round<'_>) -> Result<(), LabError> {
-        self.client.pause(false);
-        if round.step.fault != Fault::StopStart {
-            // Whatever the fault does to the clients, it does it within this time.
-            std::thread::sleep(if self.bank.is_some() {
-                NATIVE_QUIET
-            } else {
-                QUIET
-            });
-        }
-        let left = OUTAGE_MAX.saturating_sub(round.mark.mono.elapsed());
-        let is_served = self.client.wait_success(Instant::now(), left)
-            && self
-                .client
-                .wait_steady(Duration::from_secs(2), GAP_MAX, OUTAGE_MAX);
-        let unserved = (!is_served).then(|| self.unserved().to_string());
-        round.record_service(self.client.longest_outage(round.mark.mono), unserved);
-        // Under a lease, the clients are served before the fencing. One that does not come is reported later.
-        let is_fenced =
-            || Ok(round.mark.fenced(self.lab).len() >= round.expected.fenced.unwrap_or(0));
-        let _ = crate::wait::until("the host is fenced", OUTAGE_MAX, 200, is_fenced);
+        round.result.problems.extend(
+            self.observers
+                .iter_mut()
+                .flat_map(|it| it.take_problems(None)),
+        );
         Ok(())
     }
 
-    fn recover(&mut self, round: &mut Round<'_>) -> Result<(), LabError> {
-        if let Err(error) = self.settle() {
-            round.result.problems.push(error.to_string());
-        }
-        // What happened while the lost server came back counts, too.
-        round.record_outage(self.client.longest_outage(round.mark.mono));
-        round.say(&format!(
-            "cluster healthy again after {:.1} s",
-            round.mark.elapsed_s()
-        ));
-        Ok(())
-    }
-
-    fn check(&mut self, round: &mut Round<'_>) -> Result<(), LabError> {
+    fn check(&mut self, round: &mut Round<'_>) -> Done {
         self.check_joins(round);
-        let [detected_s, decided_s, fenced_s] = round.mark.recorded(self.cluster);
-        let serving_s = round.serving_s(GAP_MAX);
-        let result = &mut round.result;
-        result.active_after = self.active().map_or("", Host::name).to_owned();
-        result.lost_rows = self.client.lost_rows()?.len();
-        result.phases = Phases {
-            detected_s: detected_s.or(serving_s.and(decided_s)),
-            fenced_s,
-            started_s: None,
-            serving_s,
-        };
-        if let Some(bank) = self.planned(round.step) {
-            let (gap, errors) = bank.since(round.mark.mono);
-            result.outage_s = gap.as_secs_f64();
-            let failed = errors
-                .iter()
-                .map(|error| format!("a transfer failed: {error}"));
-            result.problems.extend(failed);
-        }
-        result.problems.extend(self.audit()?);
         let servers = self.cluster.servers();
-        let uuids: Vec<String> = servers
-            .iter()
-            .map(|host| status_value(host, "wsrep_cluster_state_uuid"))
-            .collect();
-        if uuids.windows(2).any(|pair| pair[0] != pair[1]) {
-            result.problems.push(format!(
-                "the servers belong to different Galera clusters: {}",
-                uuids.join(", ")
-            ));
+        round.result.problems.extend(
+            self.observers
+                .iter_mut()
+                .flat_map(|it| it.take_problems(Some(round.case))),
+        );
+        if let Some(transfers) = self.judge.histories().get(bank::NAME) {
+            for server in &servers {
+                round
+                    .result
+                    .problems
+                    .extend(bank::audit(transfers, server)?);
+            }
+            // The session gives up on a connection that HAProxy holds.
+            if round.case.has_step(|step| *step == Step::ShortSessions) {
+                round.record_outage(
+                    transfers.longest_outage(round.mark.mono),
+                    self.pace().gap_max,
+                );
+            }
         }
+        let uuids = Vec::from_iter(
+            servers
+                .iter()
+                .map(|host| status_value(host, "wsrep_cluster_state_uuid")),
+        );
+        let is_one = uuids.windows(2).all(|pair| pair[0] == pair[1]);
+        round.require(
+            is_one,
+            &format!("the servers belong to different Galera clusters: {uuids:?}"),
+        );
         Ok(())
     }
 }

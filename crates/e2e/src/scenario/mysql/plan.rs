@@ -4,12 +4,11 @@ use std::path::Path;
 
 use quorate_lab::{Host, LabError, LabOptions};
 
-use super::faults::{FAULTS, TOUR, needs_witness};
 use super::{Fencing, MysqlScenario, SERVERS, WITNESS, configuration};
 use crate::agents::Agents;
+use crate::case::SiteKind;
 use crate::cluster::Cluster;
 use crate::driver::{Context, Plan, Scenario, lab_options};
-use crate::fault::{self, Fault};
 use crate::{database, packages};
 
 /// The default is that of the demo.
@@ -56,10 +55,10 @@ impl MysqlPlan {
 }
 
 impl Plan for MysqlPlan {
-    fn title(&self) -> &'static str {
+    fn site(&self) -> SiteKind {
         match self.has_witness {
-            true => "two servers and a witness",
-            false => "two servers",
+            true => SiteKind::SharedDisk,
+            false => SiteKind::SharedDiskPair,
         }
     }
 
@@ -71,22 +70,6 @@ impl Plan for MysqlPlan {
         let mut hosts = SERVERS.to_vec();
         hosts.extend(self.has_witness.then_some(WITNESS));
         lab_options(name, &hosts, program)
-    }
-
-    fn faults(&self) -> Vec<Fault> {
-        let all = FAULTS.iter().map(|row| row.0);
-        all.filter(|fault| self.has_witness || !needs_witness(*fault))
-            .collect()
-    }
-
-    /// Named faults run in the order of the command line.
-    fn choose(&self, names: &[String]) -> Result<Vec<Fault>, String> {
-        let all = self.faults();
-        if names.is_empty() {
-            return Ok(all[..TOUR].to_vec());
-        }
-        let named = names.chunks(1).map(|name| fault::chosen(name, &all));
-        Ok(named.collect::<Result<Vec<_>, _>>()?.concat())
     }
 
     fn set_up(

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use quorate_lab::{Host, VIRTUAL_ADDRESS};
 
-use crate::fault::services::DATABASE;
+use crate::scenario::DATABASE;
 
 /// Between two looks.
 const PERIOD: Duration = Duration::from_millis(20);
@@ -20,8 +20,6 @@ const WRONG_MAX: usize = 1000;
 /// What was seen.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Seen {
-    /// Who got the shared disk mounted, and when.
-    pub mounted: Vec<(Instant, String)>,
     /// What must never be, in words, and when it was: must stay empty.
     pub wrong: Vec<(Instant, String)>,
 }
@@ -121,7 +119,6 @@ impl Drop for Watch {
 }
 
 fn look(hosts: &[Host], seen: &Mutex<Seen>, stop: &AtomicBool) {
-    let mut before: Vec<bool> = vec![false; hosts.len()];
     for round in 0_usize.. {
         if stop.load(Ordering::Relaxed) {
             return;
@@ -141,12 +138,6 @@ fn look(hosts: &[Host], seen: &Mutex<Seen>, stop: &AtomicBool) {
             found.retain(|what| again.contains(what));
         }
         let mut seen = seen.lock().unwrap_or_else(PoisonError::into_inner);
-        for ((name, holds), had) in now.iter().zip(&mut before) {
-            if holds.disk && !*had {
-                seen.mounted.push((at, (*name).to_owned()));
-            }
-            *had = holds.disk;
-        }
         if seen.wrong.len() < WRONG_MAX {
             seen.wrong.extend(found.into_iter().map(|what| (at, what)));
         }
@@ -214,6 +205,5 @@ mod tests {
             seen.wrong[0].1,
             "the shared disk was mounted on n1 and n2 at once"
         );
-        assert_eq!(seen.mounted.len(), 2);
     }
 }

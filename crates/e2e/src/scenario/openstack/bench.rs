@@ -9,10 +9,10 @@ use serde_json::{Value, json};
 
 use super::load::Load;
 use super::{HOSTS, RECOVERY, compute, restore};
-use crate::Workstation;
 use crate::bench::load::{gather, memory};
 use crate::saved::{bare_hosts, wait_healthy};
 use crate::wait::{failure, until};
+use crate::{Fault, Workstation};
 
 /// With this filter, each call from a conductor to a scheduler takes five seconds.
 const SLOW_SCHEDULER: &str = r"set -e
@@ -107,7 +107,7 @@ pub fn cold_start(program: &Path, runs: u8) -> Result<Value, LabError> {
         .map(|_| {
             wait_healthy(&lab)?;
             wait_served(&load)?;
-            lab.hosts().iter().try_for_each(Host::pull_cord)?;
+            Fault::PullCord.inject_all(lab.hosts())?;
             // Answers that were on their way arrive.
             std::thread::sleep(Duration::from_secs(1));
             let (began, mut seen) = (Instant::now(), BTreeMap::new());

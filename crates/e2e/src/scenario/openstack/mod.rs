@@ -12,16 +12,16 @@ pub use site::add_services;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use quorate_lab::{Host, Lab, LabError, Link, VIRTUAL_ADDRESS};
+use quorate_lab::{Lab, LabError, Link};
 use serde_json::{Map, Value, json};
 
 use self::load::{Load, Process, Seen};
 pub(crate) use self::plan::OpenStackPlan;
 pub use self::site::restore;
+use crate::Judge;
 use crate::cluster::{Cluster, Quorate};
-use crate::driver::{Aim, Expectation, Expected, Progress, Round, Scenario, Step, fenced, figures};
-use crate::fault::Fault;
-use crate::wait::failure;
+use crate::driver::{Done, Pace, Round, Scenario, figures};
+use crate::wait::{failure, insist};
 use crate::workstation::Workstation;
 
 /// Two controllers and the tiebreaker.
@@ -39,6 +39,7 @@ const RECOVERY: Duration = Duration::from_secs(420);
 /// A site under load.
 struct OpenStackScenario<'a> {
     lab: &'a Lab,
+    judge: Judge<'a>,
     cluster: Quorate<'a>,
     workstation: Workstation,
     load: Load,
@@ -56,20 +57,27 @@ struct OpenStackScenario<'a> {
 }
 
 impl Scenario for OpenStackScenario<'_> {
-    fn lab(&self) -> &Lab {
-        self.lab
-    }
-
     fn cluster(&self) -> &dyn Cluster {
         &self.cluster
     }
 
-    fn workstation(&self) -> Option<&Workstation> {
-        Some(&self.workstation)
+    fn judge(&self) -> &Judge<'_> {
+        &self.judge
     }
 
-    fn terms(&self) -> (&'static str, &'static str) {
-        ("the virtual IP", "keypairs, messages or servers")
+    /// The checks share the processors with the hosts.
+    fn pace(&self) -> Pace {
+        Pace {
+            patience: RECOVERY,
+            quiet: Duration::ZERO,
+            gap_max: Duration::ZERO,
+            pause_ms: 2000,
+        }
+    }
+
+    fn settle(&self) -> Done {
+        self.wait("the site to recover", || self.is_whole())?;
+        self.judge.wait_repaired()
     }
 
     fn acknowledged(&self) -> usize {
@@ -86,101 +94,19 @@ impl Scenario for OpenStackScenario<'_> {
         })
     }
 
-    fn prepare(&mut self, step: Step, _: Progress<'_>) -> Result<Aim, LabError> {
-        if !plan::FAULTS.contains(&step.fault) {
-            return Err(step.refusal());
-        }
+    fn prepare(&mut self, _: &mut Round<'_>) -> Done {
         for name in &HOSTS[..2] {
             if self.inside.get(name).is_none_or(Load::has_ended) {
                 (self.inside).insert(name, Load::inside(self.lab.host(name)?)?);
+                self.wait_served()?;
             }
         }
-        self.wait_served()?;
         if self.inside.values().any(Load::has_ended) {
             return Err(failure(
                 "the callers on a controller have exited before the fault",
             ));
         }
-        let active = self.active()?;
-        let other = match step.fault {
-            Fault::DataDiskFull | Fault::DataDiskHung => {
-                let with_disk = &self.lab.hosts()[WITH_DATA_DISK];
-                with_disk.run(["quorate", "galera", "switchover", with_disk.name()])?;
-                self.wait_served()?;
-                with_disk
-            }
-            Fault::ReloadSwitchover => {
-                let database = self.database()?;
-                self.lab
-                    .host(database["writer"].as_str().unwrap_or_default())?
-            }
-            _ => self.cluster.other_server(active),
-        };
-        let is_planned = matches!(
-            step.fault,
-            Fault::ControllerStandby | Fault::PlannedReboot | Fault::ControllerReboot
-        );
-        let expected = match is_planned {
-            true => Expected::new(Expectation::Moves, fenced::NONE),
-            false if changes_credentials(step.fault) => {
-                Expected::new(Expectation::Stays, fenced::NONE)
-            }
-            false if step.fault == Fault::PackagesUpdated => {
-                Expected::new(Expectation::Returns, fenced::NONE)
-            }
-            false => Expected::new(Expectation::Returns, fenced::ANY),
-        };
-        Ok(Aim::new(active, other, expected))
-    }
-
-    fn observe(&mut self, round: &mut Round<'_>) -> Result<(), LabError> {
-        match round.step.fault {
-            Fault::DataDiskFull => self.expect_takeover(&round.other, "galera-disk-full")?,
-            Fault::DataDiskHung => self.expect_takeover(&round.other, "galera-disk-hung")?,
-            Fault::FilesLost => self.wait("the state transfer", || {
-                let has_data = round.other.run([
-                    "mariadb",
-                    "-e",
-                    "DO (SELECT COUNT(*) FROM nova_api.key_pairs)",
-                ]);
-                has_data.map(drop).map_err(|error| error.to_string())
-            })?,
-            Fault::ReloadSwitchover => expect_no_sessions(&round.other)?,
-            Fault::ControllerStandby => {
-                let settle = [
-                    "quorate",
-                    "tool",
-                    "crm_resource",
-                    "--wait",
-                    "--timeout",
-                    "300s",
-                ];
-                round.other.run(settle)?;
-            }
-            Fault::ControllerReboot => self.wait("the reboot", || {
-                let log = round.active.power_log();
-                let mut boots = log
-                    .iter()
-                    .filter(|(at, what)| *at > round.mark.wall_s && what == "boot");
-                boots
-                    .next()
-                    .map(drop)
-                    .ok_or_else(|| "the host is still shutting down".to_owned())
-            })?,
-            _ => {}
-        }
-        self.wait_served()?;
-        round.say("all clients are served again");
         Ok(())
-    }
-
-    fn recover(&mut self, round: &mut Round<'_>) -> Result<(), LabError> {
-        self.wait("the site to recover", || self.is_whole())?;
-        round.say(&format!(
-            "fully recovered after {:.0} s",
-            round.mark.elapsed_s()
-        ));
-        self.wait_served()
     }
 
     fn check(&mut self, round: &mut Round<'_>) -> Result<(), LabError> {
@@ -196,8 +122,6 @@ impl Scenario for OpenStackScenario<'_> {
         {
             (result.outage_s, result.phases.serving_s) = (worst.outage_s, Some(worst.serving_s));
         }
-        [result.phases.detected_s, _, result.phases.fenced_s] = round.mark.recorded(&self.cluster);
-        result.active_after = self.active()?.name().to_owned();
         let before = std::mem::replace(&mut self.servers_before, self.load.servers());
         let added = |(outcome, count): (&String, &usize)| {
             (outcome.clone(), count - before.get(outcome).unwrap_or(&0))
@@ -212,19 +136,11 @@ impl Scenario for OpenStackScenario<'_> {
             ("errors_after_s", each(|it| json!(it.error_after_s))),
             ("servers", json!(servers)),
         ]);
-        let has_failed = seen.values().any(|it| !it.errors.is_empty());
-        round.require(
-            !(has_failed && changes_credentials(round.step.fault)),
-            "a request failed",
-        );
-        // These two hold a bare connection, which ends when its server moves. OpenStack's libraries connect again.
-        let mut requests = seen
-            .iter()
-            .filter(|it| !["queries", "messages"].contains(it.0));
-        let has_failed = requests.any(|(_, it)| !it.errors.is_empty());
-        round.require(
-            !(has_failed && round.step.fault == Fault::PackagesUpdated),
-            "a request failed",
+        // A site without a compute host builds no servers.
+        result.errors = [("servers".to_owned(), Vec::new())].into();
+        result.errors.extend(
+            seen.iter()
+                .map(|(probe, it)| ((*probe).to_owned(), it.errors.clone())),
         );
         let mut lines = describe(&seen);
         if !servers.is_empty() {
@@ -240,7 +156,6 @@ impl Scenario for OpenStackScenario<'_> {
                 format!("servers: {created} created, {error} in ERROR, {stuck} stuck, {lost} lost"),
             );
         }
-        lines.iter().for_each(|line| round.say(line));
         round.result.remark = Some(lines.join("; "));
         Ok(())
     }
@@ -279,10 +194,6 @@ impl Scenario for OpenStackScenario<'_> {
     }
 }
 
-fn changes_credentials(fault: Fault) -> bool {
-    matches!(fault, Fault::CertificatesRenewed | Fault::AuthorityRotated)
-}
-
 /// The longest waits in one line, and a line for each probe with failed attempts.
 fn describe(seen: &BTreeMap<&str, Seen>) -> Vec<String> {
     let waited = seen.iter().filter(|(_, it)| it.outage_s > 0.0);
@@ -302,42 +213,6 @@ impl OpenStackScenario<'_> {
     fn loads(&self) -> impl Iterator<Item = &Load> {
         let inside = self.inside.values().filter(|load| !load.has_ended());
         [&self.load].into_iter().chain(inside)
-    }
-
-    fn active(&self) -> Result<&Host, LabError> {
-        let holders = self
-            .lab
-            .hosts()
-            .iter()
-            .filter(|host| host.has_address(VIRTUAL_ADDRESS));
-        match Vec::from_iter(holders)[..] {
-            [host] => Ok(host),
-            ref others => Err(LabError::Client {
-                what: format!("{} hosts have the virtual address", others.len()),
-            }),
-        }
-    }
-
-    /// The database's part of `quorate status`.
-    fn database(&self) -> Result<Value, LabError> {
-        let output = self.lab.hosts()[2].output(["quorate", "--json", "status"])?;
-        let mut status: Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
-        Ok(status["galera"][0].take())
-    }
-
-    /// Waits until another server is the writer, and `status` names the cause.
-    fn expect_takeover(&self, from: &Host, code: &str) -> Result<(), LabError> {
-        self.wait(&format!("another writer, and {code} in the status"), || {
-            let database = self.database().map_err(|error| error.to_string())?;
-            let mut problems = database["blocked"].as_array().into_iter().flatten();
-            let has_moved = database["writer"]
-                .as_str()
-                .is_some_and(|it| it != from.name());
-            match has_moved && problems.any(|it| it["code"] == code) {
-                true => Ok(()),
-                false => Err(database.to_string()),
-            }
-        })
     }
 
     /// Every service runs and listens on every host that should have it.
@@ -381,38 +256,7 @@ impl OpenStackScenario<'_> {
     }
 
     fn wait(&self, what: &str, is_ready: impl Fn() -> Result<(), String>) -> Result<(), LabError> {
-        let deadline = Instant::now() + RECOVERY;
-        while let Err(why) = is_ready() {
-            if Instant::now() > deadline {
-                let mut reports = self
-                    .lab
-                    .hosts()
-                    .iter()
-                    .filter_map(|host| host.output(["quorate", "status"]).ok());
-                let status = reports
-                    .next()
-                    .map(|output| output.stdout)
-                    .unwrap_or_default();
-                let what = format!(
-                    "timed out waiting for {what}: {why}\n{}",
-                    String::from_utf8_lossy(&status)
-                );
-                return Err(LabError::Client { what });
-            }
-            // The checks share the processors with the hosts.
-            std::thread::sleep(Duration::from_secs(2));
-        }
-        Ok(())
-    }
-}
-
-fn expect_no_sessions(former: &Host) -> Result<(), LabError> {
-    let own = former.address(Link::Service);
-    let sessions = former.shell(&format!("ss -Htn state established src {own}:3306"))?;
-    match sessions.trim() {
-        "" => Ok(()),
-        sessions => Err(LabError::Client {
-            what: format!("sessions stay on the former writer:\n{sessions}"),
-        }),
+        let ready = insist(RECOVERY, 1000, || is_ready().map_err(failure));
+        ready.map_err(|why| failure(format!("timed out waiting for {what}: {why}")))
     }
 }

@@ -1,4 +1,4 @@
-//! From hosts with only sshd to Keystone and Nova, and the faults of that control plane.
+//! From hosts with only sshd to Keystone and Nova.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -10,35 +10,14 @@ use serde_json::{Map, Value, json};
 use super::closed::Capture;
 use super::load::Load;
 use super::{HOSTS, OpenStackScenario, compute};
+use crate::Judge;
+use crate::case::SiteKind;
 use crate::cluster::Quorate;
 use crate::driver::{Context, Plan, Scenario, figures};
-use crate::fault::Fault;
 use crate::packages::{GALERA, LAB, MYSQL, OPENSTACK, RABBITMQ, SITE, UP};
 use crate::program::Profile;
 use crate::wait::until;
 use crate::workstation::Workstation;
-
-pub(super) const FAULTS: &[Fault] = &[
-    Fault::C1PowerLoss,
-    Fault::C2PowerLoss,
-    Fault::T1PowerLoss,
-    Fault::DatabaseKilled,
-    Fault::BrokerKilled,
-    Fault::Partition,
-    Fault::BrokersSplit,
-    Fault::BrokerStuck,
-    Fault::ReloadSwitchover,
-    Fault::DataDiskFull,
-    Fault::DataDiskHung,
-    Fault::FilesLost,
-    Fault::CertificatesRenewed,
-    Fault::AuthorityRotated,
-    Fault::PackagesUpdated,
-    Fault::ControllerStandby,
-    Fault::PlannedReboot,
-    Fault::ControllerReboot,
-    Fault::SiteReset,
-];
 
 /// OpenStack on two controllers with a tiebreaker.
 #[derive(Debug, Default)]
@@ -82,12 +61,8 @@ fn up(
 }
 
 impl Plan for OpenStackPlan {
-    fn title(&self) -> &'static str {
-        "OpenStack on two controllers with a tiebreaker"
-    }
-
-    fn noun(&self) -> &'static str {
-        "keypairs, messages and servers"
+    fn site(&self) -> SiteKind {
+        SiteKind::Openstack
     }
 
     fn packages(&self) -> Vec<&'static str> {
@@ -118,11 +93,6 @@ impl Plan for OpenStackPlan {
         detection_ms: u64,
     ) -> Result<Lab, LabError> {
         super::restore(options, program, detection_ms)
-    }
-
-    fn faults(&self) -> Vec<Fault> {
-        let has_mirror = |it: &Fault| self.is_bare() || *it != Fault::PackagesUpdated;
-        Vec::from_iter(FAULTS.iter().copied().filter(has_mirror))
     }
 
     fn set_up(
@@ -179,10 +149,13 @@ impl Plan for OpenStackPlan {
         if is_closed && capture.is_none() {
             capture = Some(Capture::start(&workstation)?);
         }
+        // For `quorate reboot`.
+        workstation.share_access(&lab.hosts()[2])?;
         let compute = start_compute()?;
         let mut scenario = OpenStackScenario {
             lab,
-            cluster: Quorate::attach(lab, &HOSTS[..2], context.detection_ms)?,
+            judge: Judge::start(lab, program)?,
+            cluster: Quorate::attach(lab, &HOSTS[..2])?,
             load: outside()?,
             inside: BTreeMap::new(),
             _compute: compute,

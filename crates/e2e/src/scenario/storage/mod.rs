@@ -4,106 +4,97 @@ mod adoption;
 mod audit;
 pub(super) mod backups;
 mod by_hand;
-mod drills;
 pub(super) mod import;
 mod plan;
 mod site;
+mod watch;
 
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use quorate_lab::vm::{Array, LOCAL_IMAGE};
-use quorate_lab::{Host, Lab, LabError};
+use clap::ValueEnum;
+use quorate_lab::vm::{DATA_DISK, LOCAL_IMAGE};
+use quorate_lab::{Host, Lab, LabError, Link};
 use serde_json::{Map, Value, json};
 
-use self::audit::{Turns, VOLUME};
-use self::drills::{Before, PrimaryWatch};
+use self::audit::{PARTITION, Turns, VOLUME, drbd_role};
 use self::plan::Stage;
 pub(crate) use self::plan::StoragePlan;
 use self::site::Site;
-use crate::client::{Client, Pace};
+use self::watch::{Record, Watch};
+use super::DATABASE;
+use crate::case::{Fenced, Place};
+use crate::client::Workload;
 use crate::cluster::{Cluster, Quorate};
-use crate::driver::{Aim, Expectation, Expected, Progress, Round, Scenario, Step, fenced, figures};
-use crate::fault::Fault;
-use crate::fault::services::DATABASE;
+use crate::driver::{Done, Pace, Progress, Round, SESSION, Scenario, figures};
 use crate::scenario::mysql::SERVERS;
 use crate::wait::{self, failure};
-use crate::workstation::Workstation;
+use crate::{Fault, Judge, Workstation};
 
 /// How long anything may take on emulated processors.
 const PATIENCE: Duration = Duration::from_secs(400);
 /// As in the site file.
 const DETECTION_MS: u64 = 5000;
 
-const TABLE: &str = "CREATE TABLE nova.rows_written (n BIGINT UNSIGNED PRIMARY KEY) ENGINE=InnoDB";
+/// Long enough for the cluster to do something wrong.
+const OBSERVATION: Duration = Duration::from_secs(15);
+
+const TABLE: &str =
+    "CREATE TABLE IF NOT EXISTS nova.rows_written (n BIGINT UNSIGNED PRIMARY KEY) ENGINE=InnoDB";
 
 /// Two servers and a witness in virtual machines, and a client.
 struct StorageScenario<'a> {
     lab: &'a Lab,
     cluster: Quorate<'a>,
     site: Site<'a>,
-    client: Client,
+    judge: Judge<'a>,
     stage: Stage,
-    array: Array,
-    turns: Turns,
+    record: Record,
     /// Seconds that the set-up took.
     up_s: f64,
-    // These belong to the current fault.
+    // These belong to the current case.
     before: Before,
-    primaries: Option<PrimaryWatch>,
+    watch: Option<Watch>,
+}
+
+/// The state just before a case's steps.
+#[derive(Debug, Default)]
+struct Before {
+    process: Option<String>,
+    turns: Turns,
+    /// How often DRBD has promoted the other server.
+    promotions: usize,
 }
 
 impl<'a> StorageScenario<'a> {
-    /// Builds the site on a new lab with `program`, and starts the client.
+    /// Builds the site with `program` unless it was restored, and starts the client.
     fn start(lab: &'a Lab, program: &Path, say: &dyn Fn(&str)) -> Result<Self, LabError> {
         let begun = Instant::now();
-        let array = lab
-            .array()
-            .ok_or_else(|| failure("the lab has no virtual machines"))?;
-        let site = Site::write(lab, program)?;
-        site.build(say)?;
-        let stage = site.first_stage();
-        let client = Client::at_pace(&lab.namespace_file(), site.target()?, Pace::EMULATED);
+        let site = Site::open(lab, program, say)?;
         let scenario = Self {
             lab,
-            cluster: Quorate::attach(lab, &SERVERS, DETECTION_MS)?,
+            cluster: Quorate::attach(lab, &SERVERS)?,
+            judge: Judge::without_probes(lab),
+            stage: site.first_stage(),
             site,
-            client,
-            stage,
-            array,
-            turns: Turns::default(),
+            record: Record::of(lab)?,
             up_s: begun.elapsed().as_secs_f64(),
             before: Before::default(),
-            primaries: None,
+            watch: None,
         };
-        scenario.servers()?.0.run(["mysql", "-e", TABLE])?;
+        wait::insist(PATIENCE, 2000, || {
+            scenario.active()?.run(["mysql", "-e", TABLE])
+        })?;
+        scenario
+            .judge
+            .measure(SESSION, scenario.site.target()?, Workload::EMULATED);
         Ok(scenario)
-    }
-
-    /// The server that runs the database, and the other one.
-    fn servers(&self) -> Result<(&'a Host, &'a Host), LabError> {
-        let [first, second] = [0, 1].map(|index| &self.lab.hosts()[index]);
-        match [first, second].map(|host| host.process(DATABASE).is_some()) {
-            [true, false] => Ok((first, second)),
-            [false, true] => Ok((second, first)),
-            found => Err(failure(format!(
-                "not exactly one server runs the database: {found:?}"
-            ))),
-        }
     }
 
     /// The witness, or else a server.
     fn witness(&self) -> &'a Host {
         let hosts = self.lab.hosts();
         &hosts[hosts.len() - 1]
-    }
-
-    /// What the array has recorded until now.
-    fn turns(&mut self) -> Result<Turns, LabError> {
-        for write in self.array.new_writes()? {
-            self.turns.follow(write);
-        }
-        Ok(self.turns)
     }
 
     /// Waits until every node is back and nothing needs attention. Clears the failures that the drill has left, as an operator would.
@@ -142,23 +133,24 @@ impl<'a> StorageScenario<'a> {
         if processes() != before {
             return Err(failure("the adoption restarted or moved the database"));
         }
-        let outage = self.client.longest_outage(began);
+        let outage = self.judge.histories()[SESSION].longest_outage(began);
         progress(&format!(
             "adopted in {:.0} s; {} rows were written meanwhile, with a longest wait of {:.1} s",
             began.elapsed().as_secs_f64(),
             self.acknowledged() - rows,
-            outage.map_or(0.0, |it| it.length().as_secs_f64()),
+            outage.length().as_secs_f64(),
         ));
         Ok(())
     }
 
-    fn enter(&mut self, stage: Stage, progress: Progress<'_>) -> Result<(), LabError> {
+    fn change(&mut self, stage: Stage, progress: Progress<'_>) -> Result<(), LabError> {
         if stage == Stage::Drbd && self.stage < Stage::Appendix {
-            self.enter(Stage::Appendix, progress)?;
+            self.change(Stage::Appendix, progress)?;
         }
         if stage != self.stage {
             progress("changing the set-up");
-            let (active, passive) = self.servers()?;
+            let active = self.active()?;
+            let passive = self.cluster.other_server(active);
             match stage {
                 Stage::Appendix => by_hand::use_appendix(active, passive)?,
                 Stage::Drbd => by_hand::use_drbd(active, passive)?,
@@ -173,91 +165,176 @@ impl<'a> StorageScenario<'a> {
         }
         self.wait_served()
     }
+
+    /// The fenced server runs on. Its writes must fail, also when it can reach the cluster again, until it has rebooted.
+    fn check_isolation(&self, round: &mut Round<'_>) -> Done {
+        let is_refused = |host: &Host| {
+            let before = self.record.turns()?.refused;
+            if can_write(host)? {
+                return Ok(false);
+            }
+            wait_until("the array records the refusal", 200, || {
+                Ok(self.record.turns()?.refused > before)
+            })
+            .map(|()| true)
+        };
+        round.require(
+            is_refused(&round.active)?,
+            "the fenced server can still write",
+        );
+        Fault::Cut(vec![Link::Link1, Link::Link2]).repair(&round.active)?;
+        std::thread::sleep(OBSERVATION);
+        round.require(
+            is_refused(&round.active)?,
+            "the fenced server can write again without a reboot",
+        );
+        round.require(
+            !round.mark.has_ended(&round.active),
+            "the fenced server was reset",
+        );
+        Fault::Reset.inject(&round.active)
+    }
+}
+
+/// The power logs show who acted.
+fn check_fencing(round: &mut Round<'_>) {
+    let [by_bmc, by_watchdog] =
+        ["set power 0 (bmc", "watchdog"].map(|line| round.mark.has_logged(&round.active, line));
+    match round.case.fenced() {
+        Fenced::ByBmc => round.require(by_bmc, "the BMC was not used"),
+        Fenced::ByDisk => round.require(
+            !by_bmc && !by_watchdog,
+            "the server was not fenced through the disk",
+        ),
+        Fenced::ByWatchdog => round.require(by_watchdog, "the watchdog did not reset the server"),
+        Fenced::Any => return,
+        _ => {}
+    }
+    round.require(
+        !round.mark.has_ended(&round.other),
+        "the other server was reset",
+    );
+}
+
+/// Writes to an unused sector before the partition.
+fn can_write(host: &Host) -> Result<bool, LabError> {
+    let script = format!(
+        "dd if=/dev/zero of=/dev/disk/by-id/dm-uuid-mpath-{DATA_DISK} seek={} count=1 oflag=direct conv=nocreat",
+        PARTITION / 2
+    );
+    Ok(host.output(["sh", "-c", &script])?.status.success())
 }
 
 impl Scenario for StorageScenario<'_> {
-    fn lab(&self) -> &Lab {
-        self.lab
-    }
-
     fn cluster(&self) -> &dyn Cluster {
         &self.cluster
     }
 
-    fn workstation(&self) -> Option<&Workstation> {
-        Some(&self.site.workstation)
+    fn judge(&self) -> &Judge<'_> {
+        &self.judge
     }
 
-    fn acknowledged(&self) -> usize {
-        self.client.acknowledged()
-    }
-
-    /// Waits until a row is acknowledged that was sent from now on.
-    fn wait_served(&self) -> Result<(), LabError> {
-        // The first acknowledgement may be of a row that was under way.
-        for _ in 0..2 {
-            if !self.client.wait_success(Instant::now(), PATIENCE) {
-                return Err(failure(format!(
-                    "the database does not serve: {}",
-                    self.client.last_error()
-                )));
-            }
+    fn pace(&self) -> Pace {
+        Pace {
+            patience: PATIENCE,
+            quiet: Duration::ZERO,
+            gap_max: Duration::from_secs(3),
+            pause_ms: 1000,
         }
+    }
+
+    fn workstation(&self) -> Result<&Workstation, LabError> {
+        Ok(&self.site.workstation)
+    }
+
+    fn is_active(&self, server: &Host) -> bool {
+        server.process(DATABASE).is_some()
+    }
+
+    fn enter(&mut self, setup: &str, progress: Progress<'_>) -> Done {
+        self.change(Stage::from_str(setup, false).map_err(failure)?, progress)
+    }
+
+    fn settle(&self) -> Done {
+        self.wait_whole()?;
+        let script = match self.stage {
+            Stage::Drbd => "[ $(drbdadm dstate r0) = UpToDate/UpToDate ] && ! quorate show | grep drbd-fence-by-handler".to_owned(),
+            _ => format!("[ $(multipathd show paths raw format '%w %t' | grep -c '{DATA_DISK} active') = 2 ]"),
+        };
+        (self.cluster.servers().iter())
+            .try_for_each(|host| wait::insist(PATIENCE, 2000, || host.shell(&script).map(drop)))
+    }
+
+    fn prepare(&mut self, round: &mut Round<'_>) -> Done {
+        self.before = Before {
+            process: round.active.process(DATABASE),
+            turns: self.record.turns()?,
+            promotions: drbd_role(&round.other).0,
+        };
+        self.watch = Some(Watch::start(round, &self.record, self.stage == Stage::Drbd));
         Ok(())
     }
 
-    fn prepare(&mut self, step: Step, progress: Progress<'_>) -> Result<Aim, LabError> {
-        let mut rows = plan::FAULTS.iter().chain(plan::PAIR_FAULTS);
-        let row = rows.find(|row| row.0 == step.fault);
-        let &(fault, stage, place) = row.ok_or_else(|| step.refusal())?;
-        self.enter(stage, progress)?;
-        let (active, passive) = self.servers()?;
-        self.before = self.record(fault, active, passive)?;
-        self.primaries = (stage == Stage::Drbd).then(|| PrimaryWatch::start([active, passive]));
-        // `check_fencing` requires more than a number.
-        Ok(Aim::new(active, passive, Expected::new(place, fenced::ANY)))
-    }
-
-    fn observe(&mut self, round: &mut Round<'_>) -> Result<(), LabError> {
-        self.await_effect(round)?;
-        if round.expected.place == Expectation::Moves {
-            self.follow_takeover(round)?;
+    /// A server that must be fenced is reset before the other takes the volume, unless it is cut off from the disk.
+    fn follow(&mut self, round: &mut Round<'_>) -> Done {
+        if round.case.place != Place::Moves {
+            self.wait_served()?;
+            round.require(
+                drbd_role(&round.other).0 == self.before.promotions,
+                "the stale replica was promoted",
+            );
+            return Ok(());
         }
+        let watch = self.watch.as_ref().expect("`prepare` has started it");
+        wait_until("the other server takes over", 200, || {
+            Ok(watch.seen()?.taken_over.is_some())
+        })?;
+        let may_live = self.stage.has_reservations()
+            || matches!(round.case.fenced(), Fenced::None | Fenced::Any);
+        round.require(
+            may_live || watch.seen()?.reset.is_some(),
+            "the other server took over before this one was reset",
+        );
         self.wait_served()?;
-        round.record_outage(self.client.longest_outage(round.mark.mono));
-        if round.expected.place != Expectation::Stays {
-            round.result.phases.serving_s = round.serving_s(Duration::ZERO);
+        match self.stage.has_reservations() {
+            true => self.check_isolation(round),
+            false => Ok(()),
         }
-        round.say(&format!(
-            "the database serves {:.0} s after the fault; repairing",
-            round.mark.elapsed_s()
-        ));
-        if self.stage.has_reservations() {
-            self.check_isolation(round)?;
-        }
-        Ok(())
     }
 
-    fn recover(&mut self, round: &mut Round<'_>) -> Result<(), LabError> {
-        self.confirm_repair(round)
-    }
-
-    fn check(&mut self, round: &mut Round<'_>) -> Result<(), LabError> {
-        self.check_fencing(round);
-        let had_two_primaries = self.primaries.take().is_some_and(PrimaryWatch::saw_two);
+    fn check(&mut self, round: &mut Round<'_>) -> Done {
+        check_fencing(round);
+        let seen = self
+            .watch
+            .take()
+            .expect("`prepare` has started it")
+            .seen()?;
+        let had_two_primaries = seen.has_two_primaries;
         round.require(!had_two_primaries, "both servers were primary at once");
-        let (stage, place, now_active) = (self.stage, round.expected.place, self.servers()?.0);
-        if round.result.active_after.is_empty() {
-            now_active.name().clone_into(&mut round.result.active_after);
+        let (stage, place, now_active) = (self.stage, round.case.place, self.active()?);
+        [round.result.phases.fenced_s, round.result.phases.started_s] =
+            [seen.reset, seen.taken_over].map(|at| at.map(|at| round.mark.until_s(at)));
+        match place {
+            Place::Stays => round.require(
+                round.active.process(DATABASE) == self.before.process,
+                "the database was restarted or moved",
+            ),
+            // `follow` has seen it move. A configuration without stickiness may move it back.
+            Place::Moves => round
+                .other
+                .name()
+                .clone_into(&mut round.result.active_after),
+            Place::Any => {}
         }
-        if place == Expectation::Stays {
-            let is_same = round.active.process(DATABASE) == self.before.process;
-            round.require(is_same, "the database was restarted or moved");
+        if stage.has_reservations() {
+            round.require(
+                can_write(&round.active)?,
+                "the server was not unfenced after its reboot",
+            );
         }
-        round.result.lost_rows = self.client.lost_rows()?.len();
         let (image, offset) = match stage {
             Stage::Drbd => (now_active.dir().join(LOCAL_IMAGE), 0),
-            _ => (self.array.data_image(), VOLUME * 512),
+            _ => (self.record.data_image(), VOLUME * 512),
         };
         let complaint = audit::check_file_system(now_active, &image, offset)?;
         let checked = if complaint.is_some() {
@@ -269,13 +346,13 @@ impl Scenario for StorageScenario<'_> {
             .result
             .problems
             .extend(complaint.map(|text| format!("e2fsck: {text}")));
-        let (before, turns) = (self.before.turns, self.turns()?);
+        let (before, turns) = (self.before.turns, self.record.turns()?);
         let (done, changes) = (turns.done - before.done, turns.changes - before.changes);
         let takeovers = match place {
-            Expectation::Stays => 0,
-            Expectation::Moves => 1,
+            Place::Stays => 0,
+            Place::Moves => 1,
             // The other server may take over before it shuts down too.
-            Expectation::Returns => 2,
+            Place::Any => 2,
         };
         round.require(
             changes <= takeovers,
@@ -294,18 +371,8 @@ impl Scenario for StorageScenario<'_> {
             ),
         };
         let evidence = format!("e2fsck: {checked} · {record}");
-        round.say(&evidence);
         round.result.remark = Some(evidence);
         Ok(())
-    }
-
-    /// Disks and watchdogs also fence, and a reset by the peer is the fault itself.
-    fn fenced(&self, round: &Round<'_>) -> Vec<String> {
-        if round.step.fault == Fault::SbdPairSplit {
-            return vec![round.other.name().to_owned()];
-        }
-        let was_fenced = self.was_fenced(round);
-        Vec::from_iter(was_fenced.then(|| round.active.name().to_owned()))
     }
 
     fn figures(&self) -> Map<String, Value> {

@@ -1,19 +1,19 @@
-//! The hosts and the set-up of the storage demo, its faults, and the configuration that each needs.
+//! The hosts and the set-ups of the virtual machines.
 
 use std::path::Path;
 
-use quorate_lab::{LabError, LabOptions};
+use quorate_lab::{Lab, LabError, LabOptions};
 
 use super::StorageScenario;
-use crate::driver::Expectation::{self, Moves, Returns, Stays};
+use super::site::Site;
+use crate::case::SiteKind;
 use crate::driver::{Context, Plan, Scenario, lab_options};
-use crate::fault::Fault;
-use crate::packages;
 use crate::program::Profile;
 use crate::scenario::mysql::{SERVERS, WITNESS};
+use crate::{packages, saved};
 
-/// How the cluster is configured. The demo goes through these in order.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+/// How the cluster is configured. The step `setup` names one; the last three cannot be left.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, clap::ValueEnum)]
 pub(super) enum Stage {
     Bmc,
     BmcThenReservations,
@@ -42,39 +42,6 @@ impl Stage {
     }
 }
 
-pub(super) const FAULTS: &[(Fault, Stage, Expectation)] = &[
-    (Fault::BothRebooted, Stage::Bmc, Returns),
-    (Fault::ServerRebooted, Stage::Bmc, Moves),
-    (Fault::ResetByPeer, Stage::Bmc, Moves),
-    (Fault::ResetInReturn, Stage::Bmc, Moves),
-    (Fault::HeartbeatsLost, Stage::Bmc, Moves),
-    (Fault::ServiceCable, Stage::Bmc, Moves),
-    (Fault::PowerCord, Stage::Bmc, Moves),
-    (Fault::OnePathLost, Stage::Bmc, Stays),
-    (Fault::AllPathsLost, Stage::Bmc, Moves),
-    (Fault::VolumeGrown, Stage::Bmc, Stays),
-    (
-        Fault::ReservationsAfterBmc,
-        Stage::BmcThenReservations,
-        Moves,
-    ),
-    (Fault::Reservations, Stage::Reservations, Moves),
-    (Fault::Sbd, Stage::Sbd, Moves),
-    (Fault::SbdWriteFails, Stage::Sbd, Moves),
-    (Fault::SbdAfterBmc, Stage::BmcThenSbd, Moves),
-    (Fault::FrozenDaemon, Stage::Watchdog, Moves),
-    (Fault::OlderAgents, Stage::Appendix, Moves),
-    (Fault::DrbdPowerLoss, Stage::Drbd, Moves),
-    (Fault::DrbdStaleReplica, Stage::Drbd, Returns),
-];
-
-pub(super) const PAIR_FAULTS: &[(Fault, Stage, Expectation)] = &[
-    (Fault::SbdPairSplit, Stage::Sbd, Stays),
-    (Fault::SbdPairPowerLoss, Stage::Sbd, Moves),
-    (Fault::SbdPairIsolated, Stage::Sbd, Moves),
-    (Fault::AdoptedPairPowerLoss, Stage::Adopted, Moves),
-];
-
 /// Two servers in virtual machines.
 pub(crate) struct StoragePlan {
     /// Without one, SBD is their only fence device.
@@ -82,10 +49,10 @@ pub(crate) struct StoragePlan {
 }
 
 impl Plan for StoragePlan {
-    fn title(&self) -> &'static str {
+    fn site(&self) -> SiteKind {
         match self.has_witness {
-            true => "two servers and a witness in virtual machines",
-            false => "two servers with SBD in virtual machines",
+            true => SiteKind::Vm,
+            false => SiteKind::VmPair,
         }
     }
 
@@ -106,13 +73,19 @@ impl Plan for StoragePlan {
         options
     }
 
-    fn faults(&self) -> Vec<Fault> {
-        let rows = if self.has_witness {
-            FAULTS
-        } else {
-            PAIR_FAULTS
-        };
-        rows.iter().map(|row| row.0).collect()
+    fn restore(
+        &self,
+        options: &LabOptions,
+        program: &Path,
+        detection_ms: u64,
+    ) -> Result<Lab, LabError> {
+        saved::restore(
+            &self.site().to_string(),
+            options,
+            program,
+            detection_ms,
+            |lab| Site::write(lab, program)?.build(&|text| eprintln!("{text}")),
+        )
     }
 
     fn set_up(
@@ -120,7 +93,6 @@ impl Plan for StoragePlan {
         context: &Context<'_>,
         then: &mut dyn FnMut(&mut dyn Scenario),
     ) -> Result<(), LabError> {
-        (context.say)("quorate blueprint shared-disk-mysql, and quorate up site.toml");
         let mut scenario = StorageScenario::start(context.lab, context.program, context.say)?;
         (context.say)("the client writes four rows a second through the virtual address");
         then(&mut scenario);

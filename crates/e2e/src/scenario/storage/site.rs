@@ -43,11 +43,39 @@ const FOR_THE_LAB: [(&str, &str); 6] = [
 pub struct Site<'a> {
     lab: &'a Lab,
     pub workstation: Workstation,
-    /// The text for [`Stage::Bmc`].
-    text: String,
 }
 
+/// The site file for [`Stage::Bmc`], from which those of the other stages are made.
+const FIRST_FILE: &str = "first.toml";
+
 impl<'a> Site<'a> {
+    /// A restored site, with `program` on its hosts. Otherwise it is built.
+    pub fn open(lab: &'a Lab, program: &Path, say: &dyn Fn(&str)) -> Result<Self, LabError> {
+        let workstation = Workstation::open(lab, program)?;
+        if !workstation.path(FIRST_FILE).exists() {
+            say("quorate blueprint shared-disk-mysql, and quorate up site.toml");
+            let site = Self::write(lab, program)?;
+            return site.build(say).map(|()| site);
+        }
+        let site = Self { lab, workstation };
+        site.lengthen_host_names()?;
+        let own = run(quorate_lab::run::command(["sha256sum"]).arg(program))?;
+        let installed = lab.hosts()[0].run(["sha256sum", "/usr/sbin/quorate"])?;
+        if own.split(' ').next() != installed.split(' ').next() {
+            site.up(&[])?;
+        }
+        Ok(site)
+    }
+
+    /// SBD must watch the slot with the node's name, and not the host's.
+    fn lengthen_host_names(&self) -> Result<(), LabError> {
+        let mut servers = self.lab.hosts()[..2].iter();
+        servers.try_for_each(|host| {
+            host.run(["hostname", &format!("{}.example.org", host.name())])
+                .map(drop)
+        })
+    }
+
     /// Writes the site file.
     pub fn write(lab: &'a Lab, program: &Path) -> Result<Self, LabError> {
         let workstation = Workstation::open(lab, program)?;
@@ -75,11 +103,8 @@ impl<'a> Site<'a> {
         let text = workstation
             .read("site.toml")?
             .replace("# watchdog =", "watchdog =");
-        let site = Self {
-            lab,
-            workstation,
-            text,
-        };
+        workstation.write(FIRST_FILE, &text)?;
+        let site = Self { lab, workstation };
         site.describe(site.first_stage())?;
         Ok(site)
     }
@@ -115,10 +140,7 @@ impl<'a> Site<'a> {
             host.write("/etc/apparmor.d/usr.sbin.mariadbd", APPARMOR_PROFILE)?;
             host.run(["apparmor_parser", "-r", "/etc/apparmor.d/usr.sbin.mariadbd"])?;
         }
-        // SBD must watch the slot with the node's name, and not the host's.
-        for host in servers {
-            host.run(["hostname", &format!("{}.example.org", host.name())])?;
-        }
+        self.lengthen_host_names()?;
         self.up(&["--plan"])?;
         self.up(&[])?;
         if self.first_stage() == Stage::Sbd {
@@ -143,7 +165,7 @@ impl<'a> Site<'a> {
 
     /// Writes the site file with the fencing of a stage.
     fn describe(&self, to: Stage) -> Result<(), LabError> {
-        let mut text = self.text.clone();
+        let mut text = self.workstation.read(FIRST_FILE)?;
         if !to.has_bmc() {
             let table = text.find("[fencing]").zip(text.find("[security]"));
             let (start, end) = table.ok_or_else(|| failure("the site file has no [fencing]"))?;

@@ -1,74 +1,53 @@
-//! A fault is a host, something that it has, and what happens to that.
+//! Draws a fault of the catalogue, and something of a host that it can happen to.
 
 use std::fmt;
 
-use quorate_lab::{BmcMode, Host, Lab, LabError, Link};
+use quorate_lab::{BmcMode, Lab, LabError, Link};
 use serde::{Deserialize, Serialize};
 
 use crate::dice::Dice;
 use crate::wait::failure;
+use crate::{Fault, soak_script};
 
-/// What a host has, and what can happen to it. Most names are functions of `soak.sh`.
+/// What a host has, and the faults of that. Most names are functions of `soak.sh`.
 const KINDS: [(&str, &[&str]); 6] = [
-    ("processes", &["killed", "hung", "starved"]),
+    ("processes", &["kill", "hang", "starve"]),
     ("links", &["cut", "deaf", "mute", "lossy"]),
-    ("directories", &["full", "read-only", "emptied"]),
-    ("bmc", &["powered-off", "frozen", "boots-late"]),
-    ("files", &["edited", "deleted"]),
-    ("units", &["stopped"]),
+    ("directories", &["fill", "read-only", "empty"]),
+    ("bmc", &["power-off", "freeze", "boot-late"]),
+    ("files", &["edit", "delete"]),
+    ("units", &["stop"]),
 ];
 
-/// Runs a function of `soak.sh`.
-pub fn script(host: &Host, words: &[&str]) -> Result<String, LabError> {
-    let output = host.output(
-        [
-            &[
-                "timeout",
-                "300",
-                "bash",
-                "-c",
-                include_str!("../../../assets/soak.sh"),
-                "soak",
-            ],
-            words,
-        ]
-        .concat(),
-    )?;
-    match output.status.success() {
-        true => Ok(String::from_utf8_lossy(&output.stdout).into_owned()),
-        false => Err(failure(format!(
-            "`{}` failed on {}: {}",
-            words.join(" "),
-            host.name(),
-            String::from_utf8_lossy(&output.stderr)
-        ))),
-    }
-}
-
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Fault {
-    pub host: String,
-    pub how: String,
-    pub target: String,
-    /// For how long its cause lasts at least.
+pub struct Drawn {
+    host: String,
+    /// As a case writes them.
+    faults: Vec<String>,
+    /// A host that is fenced stays silent until the repair.
+    boots_late: bool,
+    /// For how long the cause lasts at least.
     pub seconds: u64,
 }
 
-impl fmt::Display for Fault {
+impl fmt::Display for Drawn {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let late = if self.boots_late {
+            ", with a late boot"
+        } else {
+            ""
+        };
         write!(
             out,
-            "{} {} ({}) for {} s",
-            self.host, self.how, self.target, self.seconds
+            "{}: {} for {} s{late}",
+            self.host,
+            self.faults.join(", "),
+            self.seconds
         )
     }
 }
 
-fn bmc_name(mode: BmcMode) -> String {
-    format!("BMC {}", mode.name())
-}
-
-impl Fault {
+impl Drawn {
     pub fn draw(dice: &mut Dice, lab: &Lab) -> Result<Self, LabError> {
         let all = Vec::from_iter(
             KINDS
@@ -76,54 +55,41 @@ impl Fault {
                 .flat_map(|(kind, ways)| ways.iter().map(move |how| (*kind, *how))),
         );
         let (host, (kind, how)) = (dice.pick(lab.hosts()), *dice.pick(&all));
-        let targets = match kind {
-            "links" => Link::ALL.map(|it| it.name().to_owned()).into(),
-            "bmc" => BmcMode::ALL.map(bmc_name).into(),
-            _ => Vec::from_iter(script(host, &[kind])?.lines().map(str::to_owned)),
+        let seconds = *dice.pick(&[3, 12, 25]);
+        let faults = match kind {
+            "links" => vec![format!("{how} {}", dice.pick(&Link::ALL).name())],
+            "bmc" => vec![
+                format!("bmc {}", dice.pick(&BmcMode::ALL).name()),
+                how.replace("boot-late", "power-off"),
+            ],
+            _ => vec![format!(
+                "{how} {}",
+                dice.pick(&Vec::from_iter(soak_script(host, kind)?.lines()))
+            )],
         };
         Ok(Self {
             host: host.name().to_owned(),
-            how: how.to_owned(),
-            seconds: *dice.pick(&[3, 12, 25]),
-            target: dice.pick(&targets).clone(),
+            faults,
+            boots_late: how == "boot-late",
+            seconds,
         })
     }
 
-    fn bmc(&self) -> Option<BmcMode> {
-        BmcMode::ALL
-            .into_iter()
-            .find(|it| bmc_name(*it) == self.target)
+    fn each(&self, act: impl Fn(&Fault) -> Result<(), LabError>) -> Result<(), LabError> {
+        (self.faults.iter()).try_for_each(|text| act(&text.parse().map_err(failure)?))
     }
 
     pub fn apply(&self, lab: &Lab) -> Result<(), LabError> {
-        let host = lab.host(&self.host)?;
-        match self.how.as_str() {
-            "cut" => Link::ALL
-                .into_iter()
-                .filter(|it| it.name() == self.target)
-                .try_for_each(|it| host.cut(it)),
-            "frozen" => host.freeze(),
-            "powered-off" => host.power_off(),
-            "boots-late" => lab.slow_boots().and_then(|()| host.power_off()),
-            how => script(host, &[how, &self.target]).map(drop),
-        }?;
-        self.bmc().map_or(Ok(()), |it| host.set_bmc_mode(it))
+        if self.boots_late {
+            lab.slow_boots()?;
+        }
+        self.each(|fault| fault.inject(lab.host(&self.host)?))
     }
 
     /// Ends its cause.
     pub fn repair(&self, lab: &Lab) -> Result<(), LabError> {
-        let host = lab.host(&self.host)?;
         lab.heal()?;
-        // A fencing may be under way.
-        crate::wait::until(
-            "the cause has ended",
-            std::time::Duration::from_secs(90),
-            1000,
-            || {
-                Ok((host.powered()? || host.power_on().is_ok())
-                    && host.wait_init().is_ok()
-                    && script(host, &["repair", &self.how, &self.target]).is_ok())
-            },
-        )
+        self.each(|fault| fault.repair(lab.host(&self.host)?))?;
+        lab.host(&self.host)?.power_on()
     }
 }

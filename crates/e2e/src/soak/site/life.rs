@@ -7,11 +7,10 @@ use std::time::{Duration, Instant};
 use quorate_lab::{Lab, LabError};
 
 use super::action::{Action, Operator};
-use super::fault::script;
 use super::report::{Played, Report};
 use super::{Event, advice};
 use crate::wait::{describe, failure};
-use crate::{Judge, Workstation};
+use crate::{Judge, Workstation, soak_script};
 
 /// After a single fault, all clients must be served within this time, without an operator.
 const SERVED_WITHIN: Duration = Duration::from_secs(90);
@@ -47,7 +46,7 @@ fn play(event: &Event, operator: Operator<'_>, judge: &Judge<'_>) -> Vec<String>
     let is_whole = results.last().is_some_and(Result::is_ok);
     // The clients use only their own tables. A repair has had its chance to spread a damaged one.
     if is_whole && let Ok(writer) = operator.writer() {
-        results.push(script(writer, &["open_tables"]).map(drop));
+        results.push(soak_script(writer, "open_tables").map(drop));
     }
     let must_succeed =
         event.fault.is_none() && event.action.as_ref().is_some_and(Action::must_succeed);
@@ -71,7 +70,7 @@ fn play(event: &Event, operator: Operator<'_>, judge: &Judge<'_>) -> Vec<String>
 }
 
 fn conclude(operator: Operator<'_>) -> Result<(), LabError> {
-    let difference = script(operator.writer()?, &["compare_restore"])?;
+    let difference = soak_script(operator.writer()?, "compare_restore")?;
     if !difference.is_empty() {
         return Err(failure(format!(
             "a restore differs from the live data:\n{difference}"
@@ -89,7 +88,7 @@ fn conclude(operator: Operator<'_>) -> Result<(), LabError> {
 fn sizes(lab: &Lab) -> BTreeMap<String, u64> {
     let mut all = BTreeMap::new();
     for host in lab.hosts() {
-        for (value, name) in script(host, &["sizes"])
+        for (value, name) in soak_script(host, "sizes")
             .unwrap_or_default()
             .lines()
             .filter_map(|it| it.split_once(' '))

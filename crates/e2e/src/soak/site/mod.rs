@@ -2,7 +2,7 @@
 
 mod action;
 mod advice;
-pub mod fault;
+mod fault;
 mod life;
 mod report;
 
@@ -14,25 +14,16 @@ use quorate_lab::{IoContext, Lab, LabError};
 use serde::{Deserialize, Serialize};
 
 use self::action::{Action, Operator};
-use self::fault::Fault;
+use self::fault::Drawn;
 use self::report::Report;
 use super::Soak;
 use crate::dice::Dice;
-use crate::galera::{Services, Site};
-use crate::saved::bare_hosts;
-use crate::scenario::openstack;
 use crate::wait::failure;
-
-#[derive(Debug, Clone, Copy, clap::ValueEnum)]
-pub enum Kind {
-    Mariadb,
-    Openstack,
-}
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 struct Event {
     action: Option<Action>,
-    fault: Option<Fault>,
+    fault: Option<Drawn>,
     /// From the action's start to the fault.
     #[serde(default)]
     delay_ms: u64,
@@ -44,7 +35,7 @@ impl fmt::Display for Event {
             .action
             .iter()
             .map(Action::to_string)
-            .chain(self.fault.iter().map(Fault::to_string));
+            .chain(self.fault.iter().map(Drawn::to_string));
         out.write_str(&Vec::from_iter(parts).join(&format!("; after {} ms, ", self.delay_ms)))
     }
 }
@@ -59,7 +50,7 @@ impl Event {
             delay_ms: action.as_ref().map_or(0, |_| dice.below(6000) as u64),
             action,
             fault: (share < 75)
-                .then(|| Fault::draw(dice, operator.lab))
+                .then(|| Drawn::draw(dice, operator.lab))
                 .transpose()?,
         })
     }
@@ -88,22 +79,18 @@ fn shorten<T: Clone, E>(
 
 pub struct Run<'a> {
     pub options: &'a Soak,
-    pub kind: Kind,
     pub program: &'a Path,
     pub seed: u64,
 }
 
 impl Run<'_> {
     fn restore(&self) -> Result<Lab, LabError> {
-        let name = &self.options.name;
-        match self.kind {
-            Kind::Mariadb => {
-                Site::restore(&Site::hosts(name), self.program, Services::Database, 1000)
-            }
-            Kind::Openstack => {
-                openstack::restore(&bare_hosts(name, &openstack::HOSTS), self.program, 3000)
-            }
-        }
+        let (site, plan) = (self.options.site, self.options.site.plan());
+        plan.restore(
+            &plan.lab(&self.options.name, self.program),
+            self.program,
+            site.detection_ms(),
+        )
     }
 
     fn save(&self, name: &str, text: &str) -> Result<PathBuf, LabError> {

@@ -2,6 +2,7 @@
 
 use std::process::{Child, Stdio};
 
+use quorate_e2e::Fault;
 use quorate_lab::VIRTUAL_ADDRESS;
 
 use super::*;
@@ -253,7 +254,7 @@ fn a_server_is_left_to_its_operator_and_keeps_its_rows() {
         sql(writer, INSERT);
         quorate("maintenance on");
         quorate(&format!("online {}", other.name()));
-        writer.run(["pkill", "-KILL", "-x", "mariadbd"]).unwrap();
+        Fault::Kill("mariadbd".into()).inject(writer).unwrap();
         until(writer, "the exit", |_| writer.process("mariadbd").is_none());
         (writer.shell(&format!("{damage} >/var/lib/mysql/grastate.dat"))).unwrap();
         quorate("maintenance off");

@@ -1,5 +1,6 @@
 //! PostgreSQL with streaming replication under Debian's `resource-agents-paf`.
 
+use quorate_e2e::Fault;
 use quorate_e2e::cluster::{Cluster, Quorate};
 use quorate_lab::{Host, Lab, VIRTUAL_ADDRESS};
 
@@ -198,7 +199,7 @@ fn postgresql_starts_switches_over_recovers_and_fails_over() {
     database.check_and_write();
 
     eprintln!("the primary's host loses its power");
-    second.power_off().unwrap();
+    Fault::PowerOff.inject(second).unwrap();
     assert_ne!(database.serving(1).name(), second.name());
     database.check_and_write();
 }

@@ -7,6 +7,7 @@ use std::process::Stdio;
 use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::time::Duration;
 
+use quorate_e2e::Fault;
 use quorate_e2e::Workstation;
 use quorate_lab::{Host, Lab, Link, VIRTUAL_ADDRESS};
 use serde_json::Value;
@@ -257,7 +258,7 @@ c.queue_declare('kept', durable=True, arguments={{'x-queue-type': 'quorum'}}); c
     host("c2")
         .shell("systemctl -q disable quorate; sync -f /etc")
         .unwrap();
-    host("c2").power_off().unwrap();
+    Fault::PowerOff.inject(host("c2")).unwrap();
     edit("c2 = {", &format!("{}# c2 = {{", host_line(host("c4"))));
     up_with_interruptions(&workstation, &["--yes"]);
     let newest = host("c4");

@@ -5,6 +5,7 @@ use std::path::Path;
 use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
 
+use quorate_e2e::Fault;
 use quorate_e2e::Workstation;
 use quorate_lab::run::run;
 use quorate_lab::{BMC_PASSWORD, BMC_USER, Host, LAB_ADDRESS, Lab, Link, VIRTUAL_ADDRESS, ipv6};
@@ -131,7 +132,7 @@ fn a_site_with_ipv6_dotted_names_and_redfish_fails_over_and_reports_what_is_out_
     };
     let writer = status(t1)["galera"][0]["writer"].clone();
     let lost = if writer == full_name(c1) { c1 } else { c2 };
-    lost.freeze().unwrap();
+    Fault::Freeze.inject(lost).unwrap();
     eventually("the clients are served", t1, |_| serves(&workstation));
     eventually("the host has returned", t1, |status| {
         !lost.frozen().unwrap() && is_whole(status)

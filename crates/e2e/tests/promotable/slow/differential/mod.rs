@@ -4,6 +4,7 @@
 mod scenarios;
 mod transcript;
 
+use quorate_e2e::Fault;
 use quorate_e2e::cluster::{Peer, Quorate};
 use quorate_lab::{Host, Lab};
 
@@ -128,7 +129,7 @@ impl<'a> Subject<'a> {
             Step::Cleanup => self.tool("crm_resource --cleanup"),
             Step::PowerOff(node) => {
                 self.collect();
-                self.host(node).power_off().map_err(text)
+                Fault::PowerOff.inject(self.host(node)).map_err(text)
             }
             Step::PowerOn(node) => {
                 let host = self.host(node);

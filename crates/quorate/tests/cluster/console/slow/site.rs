@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use quorate_e2e::Fault;
 use quorate_e2e::galera::{CONTROLLERS, Services, Site};
 use quorate_lab::{BmcMode, Host};
 use serde_json::Value;
@@ -82,7 +83,7 @@ fn a_site_goes_through_a_switchover_and_a_failover_from_the_page() {
     recovers_when_fencing_fails(&mut browser, other);
     eventually(writer, |name| name == own.name());
     site.sql("INSERT INTO rows_written (n) VALUES (7)").unwrap();
-    other.set_bmc_mode(BmcMode::Honest).unwrap();
+    Fault::Bmc(BmcMode::Honest).inject(other).unwrap();
     browser.activate(&format!(
         "#attention [data-key='power-on {}']",
         other.name()
@@ -153,8 +154,8 @@ fn shows_the_services_own_figures(browser: &mut Browser, host: &Host) {
 /// The writer's host loses its power together with its BMC, so only an operator can tell that it is off.
 fn recovers_when_fencing_fails(browser: &mut Browser, victim: &Host) {
     let name = victim.name();
-    victim.set_bmc_mode(BmcMode::WrongPassword).unwrap();
-    victim.power_off().unwrap();
+    Fault::Bmc(BmcMode::WrongPassword).inject(victim).unwrap();
+    Fault::PowerOff.inject(victim).unwrap();
     browser.activate("[href='#overview']");
     browser.sees("#attention", "fencing failed");
     browser.sees("#resources .chip.bad", "UNCLEAN");

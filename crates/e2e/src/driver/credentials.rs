@@ -2,7 +2,7 @@
 
 use quorate_lab::{Host, Link, VIRTUAL_ADDRESS};
 
-use super::{Done, Scene};
+use super::{Done, Scenario};
 use crate::wait::failure;
 
 /// Arguments: a certificate file, an address with its port, and options for `openssl s_client`.
@@ -43,17 +43,17 @@ fn expect_loaded(host: &Host) -> Done {
 }
 
 /// What `change` does must replace every certificate.
-fn replace_all(on: &Scene<'_>, change: impl FnOnce() -> Done) -> Done {
+fn replace_all(on: &dyn Scenario, change: impl FnOnce() -> Done) -> Done {
     let certificates = |host: &Host| host.shell("sha256sum /etc/ssl/quorate/*.pem");
     let before: Vec<String> = on
-        .lab
+        .lab()
         .hosts()
         .iter()
         .map(certificates)
         .collect::<Result<_, _>>()?;
     change()?;
-    (on.wait_served)()?;
-    on.lab
+    on.wait_served()?;
+    on.lab()
         .hosts()
         .iter()
         .zip(before)
@@ -70,16 +70,14 @@ fn replace_all(on: &Scene<'_>, change: impl FnOnce() -> Done) -> Done {
 }
 
 /// As each host's timer does after 30 days.
-pub(super) fn renew(on: &Scene<'_>) -> Done {
+pub(super) fn renew(on: &dyn Scenario) -> Done {
     let renew = |host: &Host| host.run(["quorate", "renew", "--force"]).map(drop);
-    replace_all(on, || on.lab.hosts().iter().try_for_each(renew))
+    replace_all(on, || on.lab().hosts().iter().try_for_each(renew))
 }
 
 /// Deletes the signing CA and the seed of the token keys from the secrets file, and runs `up`. The clients keep their files meanwhile.
-pub(super) fn rotate(on: &Scene<'_>) -> Done {
-    let workstation = on
-        .workstation
-        .ok_or_else(|| failure("the cluster has no site file"))?;
+pub(super) fn rotate(on: &dyn Scenario) -> Done {
+    let workstation = on.workstation()?;
     let text = workstation.read("site.secrets.toml")?;
     let signing = text.lines().find(|line| line.starts_with("\"tls.ca."));
     let is_kept =
