@@ -237,15 +237,6 @@ impl Systemd {
         processes::stat(i32::try_from(pid).ok().filter(|pid| *pid > 0)?).map(|stat| stat.id)
     }
 
-    /// Whether init starts the unit by itself: `enabled`, `disabled`, `static`, `masked` ...
-    pub async fn enablement(&self, unit: &str) -> Result<String, UnitError> {
-        let manager = self.manager().await?;
-        manager
-            .call("GetUnitFileState", &(unit,))
-            .await
-            .map_err(refused("read unit file state"))
-    }
-
     /// Starts or stops, and awaits the job's end. The job's result (`done`, `failed`, `timeout` ..., or `UNTOLD`).
     async fn job(&self, method: &str, unit: &str) -> Result<String, UnitError> {
         let manager = self.manager().await?;

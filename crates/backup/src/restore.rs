@@ -346,7 +346,7 @@ impl Restored {
     /// Replaces the content of the data directory of a stopped server, and returns where the former content is, if it had any.
     ///
     /// The system database leaves first and arrives last, so an interruption leaves nothing that a server would start on.
-    pub fn install(self, data: &Path) -> Result<Option<PathBuf>> {
+    pub fn install(&self, data: &Path) -> Result<Option<PathBuf>> {
         for path in entries(&self.directory)?.iter().filter(|it| it.is_file()) {
             let name = path.file_name().unwrap_or_default().to_string_lossy();
             let is_of_backup = ["backup-my.cnf", "xtrabackup_", "mariadb_backup_"]

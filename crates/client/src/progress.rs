@@ -130,11 +130,8 @@ fn end(context: &Context, picture: &Picture, begun: Instant) -> Exit {
         "Settled after {:.1} s.",
         begun.elapsed().as_secs_f64()
     ));
-    for b in &picture.blocked {
-        context.note(&format!(
-            "BLOCKED {}: {}\n  -> {}",
-            b.what, b.why, b.way_out
-        ));
+    for problem in quorate_problem::fold(&picture.blocked) {
+        context.note(&format!("BLOCKED {problem}"));
     }
     if picture.has_outage() {
         Exit::Attention

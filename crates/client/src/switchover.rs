@@ -311,7 +311,7 @@ fn flaw(before: &Cluster, after: &Cluster, target: &str) -> Option<String> {
         return Some(format!("{target} became the writer, but has not stayed it"));
     }
     let former = after.member(before.writer.as_ref()?)?;
-    let stops_writes = (after.problems("").into_iter()).find(|it| it.stops_writes);
+    let stops_writes = (after.problems("").into_iter()).find(quorate_problem::Problem::is_critical);
     let but = if let Some(problem) = stops_writes {
         problem.why
     } else if !former.is_serving() && before.member(&former.name)?.is_serving() {
@@ -320,8 +320,8 @@ fn flaw(before: &Cluster, after: &Cluster, target: &str) -> Option<String> {
         former
             .health
             .find(Kind::Writable)?
-            .explained(&former.name)
-            .1
+            .problem(&former.name)
+            .why
     };
     Some(format!("{target} is the writer, but {but}"))
 }

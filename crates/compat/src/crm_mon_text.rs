@@ -31,7 +31,7 @@ pub fn draw(report: &Report<'_>) -> String {
         .iter()
         .filter(|_| report.has(Section::Resources))
     {
-        put!(out, "\nBLOCKED: {}: {}\n  -> {}", b.what, b.why, b.way_out);
+        put!(out, "\nBLOCKED: {b}\n  -> {}", b.fix);
     }
     match (report.has(Section::Nodes), selection.by_node) {
         (true, true) => by_node(&mut out, report),

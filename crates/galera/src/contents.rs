@@ -2,9 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use quorate_problem::{Code, Problem, Subject, fix};
 use serde::{Deserialize, Serialize};
-
-use crate::Problem;
 
 const NAMED_MAX: usize = 5;
 
@@ -102,33 +101,27 @@ fn best_source<'a>(all: &[(&'a str, Contents)], writer: &str) -> Option<&'a str>
 
 /// Why another server could not take over with all that clients have now.
 #[must_use]
-pub fn problems(all: &[(&str, Contents)], writer: Option<&str>) -> Vec<Problem> {
+pub fn problems(resource: &str, all: &[(&str, Contents)], writer: Option<&str>) -> Vec<Problem> {
     let Some((first, own)) = all.iter().find(|it| Some(it.0) == writer).or(all.first()) else {
         return Vec::new();
     };
     let mut problems = Vec::new();
-    let mut add = |code, node: &str, why, fix| {
-        problems.push(Problem {
-            code,
-            node: Some(node.to_owned()),
-            stops_writes: false,
-            why,
-            fix,
-        });
+    let mut add = |code, node: &str, why: String, fix| {
+        problems
+            .push(Problem::new(code, Subject::Resource(resource.to_owned()), why, fix).on(node));
     };
     let repair = || match best_source(all, first) {
-        Some(source) => format!(
-            "to give all servers the data of {source}, run on {source}: quorate database repair"
-        ),
-        None => {
-            "start a server that can open all tables, or restore the damaged ones from a backup"
-                .to_owned()
+        Some(source) => {
+            fix!("to give all servers the data of {source}, run {}", Repair "quorate database repair" on source)
         }
+        None => fix!(
+            "start a server that can open all tables, or restore the damaged ones from a backup"
+        ),
     };
     for (name, other) in all {
         if let Some(tables) = &other.unreadable {
             add(
-                "galera-tables-unreadable",
+                Code::GaleraTablesUnreadable,
                 name,
                 format!("{name} cannot open {tables}, so clients cannot use them there"),
                 repair(),
@@ -136,7 +129,7 @@ pub fn problems(all: &[(&str, Contents)], writer: Option<&str>) -> Vec<Problem> 
         }
         if own.has_other_accounts(other) {
             add(
-                "galera-accounts-differ",
+                Code::GaleraAccountsDiffer,
                 name,
                 format!(
                     "{name} has other accounts or privileges than {first}, so it may refuse clients after a failover"
@@ -146,7 +139,7 @@ pub fn problems(all: &[(&str, Contents)], writer: Option<&str>) -> Vec<Problem> 
         }
         if let Some(databases) = own.other_schemas(other) {
             add(
-                "galera-schemas-differ",
+                Code::GaleraSchemasDiffer,
                 name,
                 format!("{name} has other definitions than {first} in {databases}"),
                 repair(),
@@ -159,34 +152,32 @@ pub fn problems(all: &[(&str, Contents)], writer: Option<&str>) -> Vec<Problem> 
             .find(|it| it.1.with_own_rows.is_some() && own.with_own_rows.is_none())
             .map_or(*first, |it| it.0);
         add(
-            "galera-not-replicated",
+            Code::GaleraNotReplicated,
             source,
             format!(
                 "Galera does not replicate the rows of {tables}, so a failover or a restore loses them"
             ),
-            format!("to convert the tables to InnoDB, run on {source}: quorate database repair"),
+            fix!("to convert the tables to InnoDB, run {}", Repair "quorate database repair" on source),
         );
     }
     if let Some(definers) = &own.missing_definers {
         add(
-            "galera-definers-missing",
+            Code::GaleraDefinersMissing,
             first,
             format!(
                 "views, triggers, routines or events fail, because their definers do not exist: {definers}"
             ),
-            format!(
-                "to create the accounts, locked, run on {first}: quorate database repair-definers"
-            ),
+            fix!("to create the accounts, locked, run {}", Repair "quorate database repair-definers" on first),
         );
     }
     if let Some(events) = &own.idle_events {
         add(
-            "galera-events-idle",
+            Code::GaleraEventsIdle,
             first,
             format!(
                 "scheduled events do not run, because it is not known whether they are enabled: {events}"
             ),
-            format!("run `ALTER EVENT` with ENABLE or DISABLE for each on {first}"),
+            fix!("run `ALTER EVENT` with ENABLE or DISABLE for each on {first}"),
         );
     }
     problems
@@ -204,11 +195,25 @@ mod tests {
             unreadable: unreadable.map(str::to_owned),
             ..Contents::default()
         };
-        let fix = |a, b| problems(&[("a", a), ("b", b)], Some("a")).remove(0).fix;
-        assert!(fix(server(1, 2, None), server(2, 2, None)).contains("run on a:"));
-        assert!(fix(server(1, 1, None), server(2, 2, None)).contains("run on b:"));
-        assert!(fix(server(1, 2, Some("t")), server(2, 2, None)).contains("run on b:"));
-        assert!(fix(server(1, 2, Some("t")), server(1, 2, Some("t"))).contains("from a backup"));
+        let source = |a, b| {
+            let fix = problems("db", &[("a", a), ("b", b)], Some("a"))
+                .remove(0)
+                .fix;
+            fix.commands
+                .into_iter()
+                .next()
+                .and_then(|repair| repair.host)
+        };
+        assert_eq!(source(server(1, 2, None), server(2, 2, None)).unwrap(), "a");
+        assert_eq!(source(server(1, 1, None), server(2, 2, None)).unwrap(), "b");
+        assert_eq!(
+            source(server(1, 2, Some("t")), server(2, 2, None)).unwrap(),
+            "b"
+        );
+        assert_eq!(
+            source(server(1, 2, Some("t")), server(1, 2, Some("t"))),
+            None
+        );
     }
 
     #[test]
@@ -219,7 +224,13 @@ mod tests {
             schemas: sum.map(|it| [(format!("d{it}"), 1)].into()),
             ..Contents::default()
         };
-        let found = |other| problems(&[("a", other), ("b", server(Some(1), "10"))], Some("b"));
+        let found = |other| {
+            problems(
+                "db",
+                &[("a", other), ("b", server(Some(1), "10"))],
+                Some("b"),
+            )
+        };
         for other in [
             server(Some(1), "10"),
             server(None, "10"),
@@ -228,7 +239,7 @@ mod tests {
             assert_eq!(found(other), []);
         }
         let [accounts, schemas] = found(server(Some(2), "10")).try_into().unwrap();
-        assert_eq!(accounts.code, "galera-accounts-differ");
+        assert_eq!(accounts.code, Code::GaleraAccountsDiffer);
         assert_eq!(schemas.why, "a has other definitions than b in d1, d2");
     }
 }

@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
+use quorate_problem::Code;
+
 use crate::cluster::{Cluster, Host, Member};
 use crate::position::Position;
 use crate::record::{History, Phase};
@@ -213,12 +215,12 @@ fn data_at(position: &Position, server: &Member, history: &History) -> Data {
 impl Obstacle {
     /// The stable code.
     #[must_use]
-    pub fn code(&self) -> &'static str {
+    pub fn code(&self) -> Code {
         match self {
-            Self::NoData => "galera-no-data",
-            Self::SeveralHistories => "galera-several-histories",
-            Self::InMaintenance { .. } => "galera-in-maintenance",
-            Self::MayBeAhead { .. } => "galera-may-be-ahead",
+            Self::NoData => Code::GaleraNoData,
+            Self::SeveralHistories => Code::GaleraSeveralHistories,
+            Self::InMaintenance { .. } => Code::GaleraInMaintenance,
+            Self::MayBeAhead { .. } => Code::GaleraMayBeAhead,
         }
     }
 }

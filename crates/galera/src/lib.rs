@@ -33,7 +33,6 @@ pub use election::{Data, Election, Obstacle, Outcome};
 pub use health::{Health, Inspection, Kind, Symptom};
 pub use keeper::RecordKeeper;
 pub use position::{Grastate, Position, with_safe_to_bootstrap};
-pub use problems::Problem;
 pub use record::{Bound, History, Phase, Record};
 pub use retries::{Ending, Retries};
 pub use session::{SET_READ_ONLY, Session};

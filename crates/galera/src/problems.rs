@@ -1,49 +1,16 @@
 //! What stops writes or removes redundancy, each with its cause and its fix.
 
+use quorate_problem::{Code, Fix, Problem, Subject, fix};
+
 use crate::cluster::{Cluster, Host, Member};
 use crate::election::{Obstacle, Outcome};
 use crate::health::{Kind, Symptom};
 use crate::record::Phase;
 
-/// Something that an operator must know about.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Problem {
-    /// The stable code.
-    pub code: &'static str,
-    /// The node concerned, if it is one.
-    pub node: Option<String>,
-    /// Clients cannot write. Otherwise redundancy is reduced or at risk.
-    pub stops_writes: bool,
-    /// The cause and its consequence.
-    pub why: String,
-    /// What to do.
-    pub fix: String,
-}
-
-impl Problem {
-    fn on(node: &str, code: &'static str, why: String, fix: impl Into<String>) -> Self {
-        Self {
-            code,
-            node: Some(node.to_owned()),
-            stops_writes: false,
-            why,
-            fix: fix.into(),
-        }
-    }
-
-    fn of_cluster(code: &'static str, why: String, fix: impl Into<String>) -> Self {
-        Self {
-            node: None,
-            stops_writes: true,
-            ..Self::on("", code, why, fix)
-        }
-    }
-}
-
 impl Symptom {
-    /// Its code, its description for the server on `node`, and its fix.
+    /// The problem that it is on the server on `node`.
     #[must_use]
-    pub fn explained(&self, node: &str) -> (&'static str, String, String) {
+    pub fn problem(&self, node: &str) -> Problem {
         let detail = &self.detail;
         let (behind, end_it) = match detail.as_str() {
             "" => (
@@ -55,122 +22,149 @@ impl Symptom {
                 format!("end that session with `KILL` on {node}"),
             ),
         };
-        match self.kind {
+        let check_disk = fix!("check the disk and {}", Inspect "dmesg" on node);
+        let (code, why, fix) = match self.kind {
             Kind::DiskFull => (
-                "galera-disk-full",
+                Code::GaleraDiskFull,
                 format!("the disk of {detail} on {node} is full"),
-                format!("free space on {node}"),
+                fix!("free space on {node}"),
             ),
             Kind::DiskLow => (
-                "galera-disk-low",
+                Code::GaleraDiskLow,
                 format!(
                     "the disk of {detail} on {node} is more than 90 % full; when it is full, the server fails and its data is replaced"
                 ),
-                format!("free space on {node}"),
+                fix!("free space on {node}"),
             ),
             Kind::DiskFailing => (
-                "galera-disk-failing",
+                Code::GaleraDiskFailing,
                 format!("{node} cannot write to {detail}"),
-                format!("check the disk and `dmesg` on {node}"),
+                check_disk,
             ),
             Kind::FilesLost => (
-                "galera-files-lost",
+                Code::GaleraFilesLost,
                 format!("the server on {node} runs, but {detail} no longer exists"),
-                "it is restarted once another server can take over; if it is the last one, dump its data before you stop it".to_owned(),
+                fix!(
+                    "it is restarted once another server can take over; if it is the last one, dump its data before you stop it"
+                ),
             ),
             Kind::DiskHung => (
-                "galera-disk-hung",
+                Code::GaleraDiskHung,
                 format!("writes to the disk of {detail} on {node} do not finish"),
-                format!("check the disk and `dmesg` on {node}"),
+                check_disk,
             ),
             Kind::Refusing => (
-                "galera-refusing",
+                Code::GaleraRefusing,
                 format!("the server on {node} takes no writes, because {detail}"),
-                format!("reset that variable on {node}"),
+                fix!("reset that variable on {node}"),
             ),
             Kind::Silent => (
-                "galera-not-answering",
+                Code::GaleraNotAnswering,
                 format!("the server on {node} does not answer queries"),
-                format!("check the server's log, its socket file and the load on {node}"),
+                fix!("check the server's log, its socket file and the load on {node}"),
             ),
             Kind::GlobalLock => (
-                "galera-global-lock",
+                Code::GaleraGlobalLock,
                 format!(
                     "the server on {node} is paused by the global read lock or backup lock of {detail}"
                 ),
-                format!("wait for that session, or end it with `KILL` on {node}"),
+                fix!("wait for that session, or end it with `KILL` on {node}"),
             ),
             Kind::FlowControl => (
-                "galera-flow-control",
+                Code::GaleraFlowControl,
                 format!("{node} holds the cluster in flow control{behind}"),
-                format!("{end_it}; after flow_control_timeout without a commit, the agent acts"),
+                fix!("{end_it}; after flow_control_timeout without a commit, the agent acts"),
             ),
             Kind::Throttled => (
-                "galera-flow-control",
+                Code::GaleraFlowControl,
                 format!("another member holds {node} in flow control"),
-                "check `wsrep_local_recv_queue` on the other servers".to_owned(),
+                fix!("check `wsrep_local_recv_queue` on the other servers"),
             ),
             Kind::Stalled => (
-                "galera-stalled",
+                Code::GaleraStalled,
                 format!("writes wait on {node}{behind}"),
-                end_it,
+                end_it.into(),
             ),
             Kind::Behind if detail.is_empty() => (
-                "galera-behind",
+                Code::GaleraBehind,
                 format!("{node} is more than 10 s behind the writer"),
-                "wait until it has caught up; if that happens often, split large transactions".to_owned(),
+                fix!(
+                    "wait until it has caught up; if that happens often, split large transactions"
+                ),
             ),
             Kind::Behind => (
-                "galera-behind",
-                format!("{node} is more than 10 s behind the writer, because it applies a large transaction on {detail}"),
-                format!("wait until it has caught up; if {detail} has no primary key, add one, or each changed row needs a scan of the table"),
+                Code::GaleraBehind,
+                format!(
+                    "{node} is more than 10 s behind the writer, because it applies a large transaction on {detail}"
+                ),
+                fix!(
+                    "wait until it has caught up; if {detail} has no primary key, add one, or each changed row needs a scan of the table"
+                ),
             ),
             Kind::Unreachable => (
-                "galera-route-down",
+                Code::GaleraRouteDown,
                 format!("HAProxy on {node} reports the writer as down ({detail})"),
-                "run `quorate clustercheck --once` on the writer, and check that HAProxy can reach its ports".to_owned(),
+                fix!(
+                    "run `quorate clustercheck --once` on the writer, and check that HAProxy can reach its ports"
+                ),
             ),
             Kind::SchemaChange => (
-                "galera-schema-change",
+                Code::GaleraSchemaChange,
                 format!("a schema change is running on {node}: {detail}"),
-                "wait for it; Galera holds all writes until it has finished on every server"
-                    .to_owned(),
+                fix!("wait for it; Galera holds all writes until it has finished on every server"),
             ),
             Kind::Writable => (
-                "galera-second-writable",
+                Code::GaleraSecondWritable,
                 format!("the server on {node} is writable, but is not the writer"),
-                format!("end the statements that write on {node}, and set `read_only = ON` there"),
+                fix!("end the statements that write on {node}, and set `read_only = ON` there"),
             ),
             Kind::ConnectionsFull => (
-                "galera-connections-full",
+                Code::GaleraConnectionsFull,
                 format!("max_connections is used up on {node}, so new clients are refused"),
-                format!("find the client with `SHOW PROCESSLIST` on {node}, or raise max_connections"),
+                fix!("find the client with `SHOW PROCESSLIST` on {node}, or raise max_connections"),
             ),
             Kind::Restarting => (
-                "galera-restarting",
+                Code::GaleraRestarting,
                 format!("the member on {node} has failed, and is started again: {detail}"),
-                "correct the cause; the pause between attempts grows to 60 s".to_owned(),
+                fix!("correct the cause; the pause between attempts grows to 60 s"),
             ),
             Kind::CannotEvict => (
-                "galera-cannot-evict",
+                Code::GaleraCannotEvict,
                 format!(
                     "the server on {node} refuses to evict members, so a failover waits for Galera's own timeout, and the last of two servers does not continue: {detail}"
                 ),
-                format!("turn the plugin wsrep_provider off, or give the agent's account the privilege SUPER, and restart the server on {node}"),
+                fix!(
+                    "turn the plugin wsrep_provider off, or give the agent's account the privilege SUPER, and restart the server on {node}"
+                ),
             ),
             Kind::Unknown => (
-                "galera-problem",
+                Code::GaleraProblem,
                 format!("{node} reports a problem: {detail}"),
-                format!("run `quorate status` on {node}, which has a later version"),
+                fix!("run {}, which has a later version", Inspect "quorate status" on node),
             ),
-        }
+        };
+        on(node, code, why, fix)
     }
 }
 
+/// A problem of one member.
+pub(crate) fn on(node: &str, code: Code, why: String, fix: impl Into<Fix>) -> Problem {
+    Problem::new(code, Subject::Node(node.to_owned()), why, fix)
+}
+
 impl Cluster {
-    /// All problems, those that stop writes first. `resource` is the name of the `galera` resource.
+    /// All problems, those that stop writes first; these are critical. `resource` is the name of the `galera` resource.
     #[must_use]
     pub fn problems(&self, resource: &str) -> Vec<Problem> {
+        let mut all = self.member_problems(resource);
+        for problem in &mut all {
+            problem.subject = Subject::Resource(resource.to_owned());
+        }
+        all.sort_by_key(|problem| !problem.is_critical());
+        all
+    }
+
+    fn member_problems(&self, resource: &str) -> Vec<Problem> {
         let mut all = self.bootstrap_problems();
         let is_blocked = !all.is_empty();
         all.extend(self.members().filter_map(refused_query));
@@ -179,9 +173,11 @@ impl Cluster {
             return all;
         }
         if self.needs_writer && self.writer.is_none() && !is_blocked {
-            let why = "no server is the writer, so clients cannot work".to_owned();
-            let fix = "`quorate galera report` shows each server's state";
-            all.push(Problem::of_cluster("galera-no-writer", why, fix));
+            let why = "no server is the writer, so clients cannot work";
+            let fix = fix!("{} shows each server's state", Inspect "quorate galera report");
+            all.push(
+                Problem::new(Code::GaleraNoWriter, Subject::Cluster, why, fix).critical_if(true),
+            );
         }
         for member in self.members() {
             all.extend(self.symptom_problems(member));
@@ -190,13 +186,12 @@ impl Cluster {
         // The writer has its own report of the HAProxy beside it.
         let of_others = |(node, _): &&(String, String)| Some(node) != self.writer.as_ref();
         for (node, status) in self.closed_routes.iter().filter(of_others) {
-            let (code, why, fix) = Symptom::new(Kind::Unreachable, status).explained(node);
-            all.push(Problem {
-                stops_writes: true,
-                ..Problem::on(node, code, why, fix)
-            });
+            all.push(
+                Symptom::new(Kind::Unreachable, status)
+                    .problem(node)
+                    .critical_if(true),
+            );
         }
-        all.sort_by_key(|problem| !problem.stops_writes);
         all
     }
 
@@ -223,21 +218,18 @@ impl Cluster {
             _ => false,
         };
         let problem = |symptom: &Symptom| {
-            let (code, why, fix) = symptom.explained(&member.name);
+            let mut problem = symptom.problem(&member.name);
             let stops_writes = match symptom.kind {
                 Kind::FlowControl | Kind::Throttled | Kind::SchemaChange => true,
                 kind => is_writer && (kind.impairs() || kind == Kind::ConnectionsFull),
             };
-            let consequence = match (symptom.kind.impairs(), stops_writes) {
+            problem.why += match (symptom.kind.impairs(), stops_writes) {
                 (true, true) => "; clients cannot write",
                 (true, false) if symptom.kind == Kind::Behind => "; a failover would wait for it",
                 (true, false) => "; it cannot take over as the writer",
                 (false, _) => "",
             };
-            Problem {
-                stops_writes,
-                ..Problem::on(&member.name, code, why + consequence, fix)
-            }
+            problem.critical_if(stops_writes)
         };
         let symptoms = member.health.symptoms.iter();
         symptoms
@@ -259,45 +251,42 @@ impl Cluster {
                 true => "stop it, so that the cluster can start it",
                 false => "end the maintenance; the cluster then restarts it",
             };
-            return Some(Problem::on(name, "galera-unsupervised", why, fix));
+            return Some(on(name, Code::GaleraUnsupervised, why, fix));
         }
         let log = format!("check the Galera log on {name}");
         let (state, fix) = match member.phase() {
-            _ if member.host != Host::Online => ("is offline", format!("bring {name} back")),
+            _ if member.host != Host::Online => ("is offline", fix!("bring {name} back")),
             Phase::Synced | Phase::Donor => return None,
             Phase::Arbitrating if serving.any(|it| it.record.view.contains(name)) => return None,
             Phase::Arbitrating | Phase::NonPrimary => (
                 "is outside the primary component",
-                format!("{log}, and that TCP port 4567 is open between the members"),
+                fix!("{log}, and that TCP port 4567 is open between the members"),
             ),
-            Phase::Stopped if member.is_standby => {
-                ("is in standby", format!("run `quorate online {name}`"))
+            Phase::Stopped if member.is_standby => (
+                "is in standby",
+                fix!("run {}", Repair "quorate online {name}"),
+            ),
+            Phase::Stopped | Phase::Waiting if !member.is_managed => {
+                ("is stopped during maintenance", fix!("end the maintenance"))
             }
-            Phase::Stopped | Phase::Waiting if !member.is_managed => (
-                "is stopped during maintenance",
-                "end the maintenance".to_owned(),
-            ),
             _ if member.health.find(Kind::Restarting).is_some() => return None,
             Phase::Stopped => (
                 "is stopped",
-                format!("`quorate explain {resource}` shows the reason"),
+                fix!("{} shows the reason", Inspect "quorate explain {resource}"),
             ),
-            Phase::Waiting => (
-                "waits for its turn to join",
-                format!("if this lasts, {log}"),
-            ),
+            Phase::Waiting => ("waits for its turn to join", fix!("if this lasts, {log}")),
             Phase::Joining | Phase::Bootstrapping => (
                 "is receiving the data that it lacks",
-                format!("if this lasts, {log}"),
+                fix!("if this lasts, {log}"),
             ),
         };
         let is_server = self.servers.iter().any(|it| it.name == *name);
         let (code, what) = match is_server {
-            true => ("galera-server-missing", "server"),
-            false => ("galera-arbitrator-missing", "arbitrator"),
+            true => (Code::GaleraServerMissing, "server"),
+            false => (Code::GaleraArbitratorMissing, "arbitrator"),
         };
         let why = format!("the {what} on {name} {state}; redundancy is reduced");
-        Some(Problem::on(name, code, why, fix))
+        Some(on(name, code, why, fix))
     }
 
     fn bootstrap_problems(&self) -> Vec<Problem> {
@@ -310,28 +299,35 @@ impl Cluster {
         };
         let advised = self.most_complete();
         let name = advised.map_or("NODE", |(server, _)| &server.name);
-        let force = format!("`quorate galera bootstrap {name} --accept-loss`");
         let salvage = advised.filter(|(server, _)| election.best.as_ref() != Some(&server.name));
         let problem = |obstacle: &Obstacle| {
-            let fix = match (obstacle, salvage) {
-                (Obstacle::InMaintenance { server }, _) => {
-                    format!("run `quorate maintenance off {server}`")
-                }
+            let advice = match (obstacle, salvage) {
                 (_, Some((_, seqno))) => format!(
                     "InnoDB on {name} holds the most transactions, up to {seqno}, although Galera has not marked its files as \
-                     consistent; to continue with them, copy its data directory and run {force}"
+                     consistent; to continue with them, copy its data directory and run"
                 ),
                 (Obstacle::MayBeAhead { server, .. }, None) => {
-                    format!(
-                        "bring {server} back with its data; to continue without it, run {force}"
-                    )
+                    format!("bring {server} back with its data; to continue without it, run")
                 }
-                (Obstacle::NoData | Obstacle::SeveralHistories, None) => {
-                    format!("compare the servers with `quorate galera report`, then run {force}")
+                _ => "compare the servers with `quorate galera report`, then run".to_owned(),
+            };
+            let fix = match (obstacle, advised) {
+                (Obstacle::InMaintenance { server }, _) => {
+                    fix!("run {}", Repair "quorate maintenance off {server}")
                 }
+                (_, Some(_)) => {
+                    fix!("{advice} {}", LastResort "quorate galera bootstrap {name} --accept-loss")
+                }
+                (_, None) => fix!("{advice} `quorate galera bootstrap NODE --accept-loss`"),
             };
             let why = format!("Galera cannot bootstrap: {obstacle}");
-            Problem::of_cluster(obstacle.code(), why, fix)
+            let problem =
+                Problem::new(obstacle.code(), Subject::Cluster, why, fix).critical_if(true);
+            match obstacle {
+                // Without a last resort in its fix, folding it under the lost host would hide the way to continue.
+                Obstacle::MayBeAhead { server, .. } if advised.is_some() => problem.on(server),
+                _ => problem,
+            }
         };
         obstacles.iter().map(problem).collect()
     }
@@ -340,9 +336,9 @@ impl Cluster {
 fn refused_query(member: &Member) -> Option<Problem> {
     let refusal = member.record.problem.as_ref()?;
     member.phase().is_running().then(|| {
-        Problem::on(
+        on(
             &member.name,
-            "galera-query-refused",
+            Code::GaleraQueryRefused,
             format!("on {}, {refusal}", member.name),
             "check the account in the resource's `client_file`, and the server's log",
         )

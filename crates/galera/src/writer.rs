@@ -84,9 +84,9 @@ impl Cluster {
         let holds_all = writer.chain(&self.servers).find_map(|member| {
             let kinds = [Kind::SchemaChange, Kind::FlowControl].into_iter();
             let symptom = kinds.filter_map(|kind| member.health.find(kind)).next()?;
-            Some(symptom.explained(&member.name).1)
+            Some(symptom.problem(&member.name).why)
         });
         let impairment = target.health.impairment();
-        (inspected.or(holds_all)).or(impairment.map(|it| it.explained(&target.name).1))
+        (inspected.or(holds_all)).or(impairment.map(|it| it.problem(&target.name).why))
     }
 }

@@ -1,10 +1,11 @@
 //! Copies databases from a server or a dump into a site, follows the server, and cuts over.
 //!
 //! [`survey`] lists the obstacles, and [`copy`] does the work. The state of an import is a record in the site's database, so that
-//! any server can continue or undo it with [`keeper`].
+//! any server can continue or undo it with [`background`].
 #![forbid(unsafe_code)]
 
 mod accounts;
+pub mod background;
 mod cloud;
 mod compare;
 pub mod copy;
@@ -14,7 +15,6 @@ mod differences;
 mod dump;
 pub mod finding;
 mod follow;
-pub mod keeper;
 mod load;
 mod pipe;
 mod record;
@@ -29,7 +29,7 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-pub use accounts::Wishes;
+pub use accounts::AccountOptions;
 use quorate_backup::{Error, Progress, Result};
 use quorate_mariadb::Database;
 

@@ -2,7 +2,7 @@
 
 use data_encoding::HEXLOWER;
 use quorate_mariadb::imports::{CLOSED, TABLE};
-use quorate_mariadb::{Database, Login, SqlError, account};
+use quorate_mariadb::{Cause, Database, Login, account};
 use quorate_status::import::Phase;
 use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, Nonce, UnboundKey};
 use serde::{Deserialize, Serialize};
@@ -36,11 +36,26 @@ pub struct Record {
     pub regrants: Vec<String>,
     /// Statements that enable the scheduled events.
     pub events: Vec<String>,
-    /// For each host and port of the source, the statements that make it writable again.
-    pub thaw: Vec<(String, u16, Vec<String>)>,
+    /// How each server of the source becomes writable again.
+    pub thaw: Vec<Thaw>,
     /// The text in the table.
     #[serde(skip)]
     pub stored: String,
+}
+
+/// The statements that make a server writable again. Its JSON is an array of the fields.
+#[derive(Clone, Serialize, Deserialize)]
+#[serde(into = "(String, u16, Vec<String>)")]
+pub struct Thaw {
+    pub host: String,
+    pub port: u16,
+    pub statements: Vec<String>,
+}
+
+impl From<Thaw> for (String, u16, Vec<String>) {
+    fn from(thaw: Thaw) -> Self {
+        (thaw.host, thaw.port, thaw.statements)
+    }
 }
 
 fn bytes(text: &str) -> String {
@@ -52,7 +67,7 @@ pub fn get(database: &mut Database, name: &str) -> Result<Option<String>> {
         &format!("SELECT value FROM {TABLE} WHERE name = '{name}'"),
         SHORT,
     ) {
-        Err(SqlError::Refused(message)) if message.contains(TABLE) => Ok(None),
+        Err(error) if error.is_any(&[Cause::NoSuchTable]) => Ok(None),
         rows => Ok(rows?.concat().pop()),
     }
 }
@@ -205,10 +220,12 @@ impl Record {
         for grant in plan.grants {
             match database.query(&grant, SHORT) {
                 // A grant outlasts its table or column.
-                Err(SqlError::Refused(message))
-                    if ["doesn't exist", "does not exist", "Unknown column"]
-                        .iter()
-                        .any(|it| message.contains(it)) => {}
+                Err(error)
+                    if error.is_any(&[
+                        Cause::NoSuchTable,
+                        Cause::NoSuchRoutine,
+                        Cause::UnknownColumn,
+                    ]) => {}
                 result => drop(result?),
             }
         }
@@ -218,6 +235,11 @@ impl Record {
     /// Decides that the site has the databases, and admits their clients.
     pub fn open(&mut self, database: &mut Database) -> Result {
         self.save(database, Phase::Opening)?;
+        self.admit_clients(database)
+    }
+
+    /// Unlocks the accounts, enables the events, and removes the record.
+    pub fn admit_clients(&self, database: &mut Database) -> Result {
         self.end(
             database,
             &[
@@ -266,5 +288,16 @@ impl Record {
                 format!("DELETE FROM {TABLE}"),
             ],
         )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_thaw_keeps_the_json_of_version_1_1() {
+        let stored = r#"["db1",3306,["SET GLOBAL read_only = OFF"]]"#;
+        let thaw: super::Thaw = serde_json::from_str(stored).unwrap();
+        assert_eq!((&*thaw.host, thaw.port), ("db1", 3306));
+        assert_eq!(serde_json::to_string(&thaw).unwrap(), stored);
     }
 }

@@ -14,7 +14,9 @@ use crate::script::{Script, Scripts};
 use crate::source::{Server, Source};
 use crate::target::{Target, Traits};
 use crate::trial::{self, Sample, Trial};
-use crate::{Error, Names, Progress, Result, Wishes, cloud, column, differences, is_among, value};
+use crate::{
+    AccountOptions, Error, Names, Progress, Result, cloud, column, differences, is_among, value,
+};
 
 /// What the operator asks for.
 pub struct Request {
@@ -25,7 +27,7 @@ pub struct Request {
     /// The source keeps serving until a cutover.
     pub follows: bool,
     /// About accounts.
-    pub wishes: Wishes,
+    pub account_options: AccountOptions,
     /// A copy of the source's `/etc/keystone`.
     pub keystone: Option<PathBuf>,
 }
@@ -232,7 +234,7 @@ pub fn run(request: &Request, target: &mut Target, progress: Progress<'_>) -> Re
         "grant their databases by name",
     ));
     let rules = Rules {
-        wishes: request.wishes.clone(),
+        account_options: request.account_options.clone(),
         databases,
         definers: facts.definers,
         declared: access

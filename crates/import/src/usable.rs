@@ -76,7 +76,7 @@ pub fn view_failure(reader: &mut Database, view: &Object) -> Result<Option<Strin
         qualified(&view.database, &view.name)
     );
     match reader.query(&query, SHORT) {
-        Err(SqlError::Refused(message)) => Ok(Some(message)),
+        Err(SqlError::Refused(refusal)) => Ok(Some(refusal.message)),
         answer => Ok(answer.map(|_| None)?),
     }
 }

@@ -56,8 +56,8 @@ impl Account {
             .as_deref()
             .map_or("unix_socket".to_owned(), hash);
         let mut ask = |statement: String| match database.query(&statement, LIMIT) {
-            Err(crate::SqlError::Refused(message))
-                if message.contains("no such grant") || message.contains("matching row") =>
+            Err(error)
+                if error.is_any(&[crate::Cause::NoSuchGrant, crate::Cause::UnknownAccount]) =>
             {
                 Ok(String::new())
             }

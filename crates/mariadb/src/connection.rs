@@ -16,7 +16,7 @@ const SESSION: &str = "SET wsrep_sync_wait = 0, autocommit = 1, sql_mode = '', m
 pub enum SqlError {
     /// The server works, and has refused the login or the statement.
     #[error("the database server refused a request: {0}")]
-    Refused(String),
+    Refused(Refusal),
     /// The connection has failed, or the time is over.
     #[error("the database server does not answer: {0}")]
     NoAnswer(String),
@@ -25,12 +25,46 @@ pub enum SqlError {
     Closed(String),
 }
 
+/// Why a request was refused. Callers decide by the number, because the message depends on the server's version and language.
+#[derive(Debug, thiserror::Error)]
+#[error("{message}")]
+pub struct Refusal {
+    number: Option<u16>,
+    /// For people.
+    pub message: String,
+}
+
+/// The server's errors that Quorate tells apart, with MariaDB's numbers.
+#[derive(Debug, Clone, Copy)]
+#[allow(missing_docs)]
+pub enum Cause {
+    UnknownColumn = 1054,
+    UnknownAccount = 1133,
+    NoSuchGrant = 1141,
+    NoSuchTable = 1146,
+    LockWaitTimeout = 1205,
+    NoSuchRoutine = 1305,
+}
+
 impl SqlError {
+    /// A refusal that is Quorate's decision, and so has no number.
+    pub fn declined(message: impl Into<String>) -> Self {
+        Self::Refused(Refusal {
+            number: None,
+            message: message.into(),
+        })
+    }
+
+    /// Whether the server has refused the request for one of these causes.
+    pub fn is_any(&self, causes: &[Cause]) -> bool {
+        matches!(self, Self::Refused(refusal) if causes.iter().any(|cause| refusal.number == Some(*cause as u16)))
+    }
+
     /// The server's own words, if it has answered.
     #[must_use]
     pub fn cause(self) -> String {
         match self {
-            Self::Refused(message) => message,
+            Self::Refused(refusal) => refusal.message,
             other => other.to_string(),
         }
     }
@@ -236,7 +270,10 @@ impl Database {
             .runtime
             .block_on(async { tokio::time::timeout(limit, ask).await });
         let classify = |error| match error {
-            mysql_async::Error::Server(error) => SqlError::Refused(error.message),
+            mysql_async::Error::Server(error) => SqlError::Refused(Refusal {
+                number: Some(error.code),
+                message: error.message,
+            }),
             mysql_async::Error::Io(mysql_async::IoError::Io(error)) => {
                 SqlError::NoAnswer(error.to_string())
             }

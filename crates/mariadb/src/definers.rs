@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use crate::imports::{CLOSED, TABLE};
 use crate::statement::{literal, quoted};
-use crate::{Database, Result, SqlError};
+use crate::{Cause, Database, Result};
 
 const LIMIT: Duration = Duration::from_secs(3600);
 /// Each kind with its table, and its columns: the database, the name, the trigger's table, the definer, and the security type.
@@ -147,7 +147,7 @@ pub fn missing(database: &mut Database) -> Result<BTreeMap<Definer, Vec<Object>>
     let closed = format!("SELECT value FROM {TABLE} WHERE name = '{CLOSED}'");
     let closed = match database.query(&closed, LIMIT) {
         // The first import creates the table.
-        Err(SqlError::Refused(message)) if message.contains(TABLE) => String::new(),
+        Err(error) if error.is_any(&[Cause::NoSuchTable]) => String::new(),
         rows => rows?.concat().concat(),
     };
     let closed = BTreeSet::from_iter(closed.split('/'));

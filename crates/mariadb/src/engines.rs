@@ -143,8 +143,8 @@ impl Table {
             Err(error) => return Err(error),
         };
         server.query(&undo, LIMIT)?;
-        Err(SqlError::Refused(
-            "a client has changed its definition meanwhile".to_owned(),
+        Err(SqlError::declined(
+            "a client has changed its definition meanwhile",
         ))
     }
 
@@ -166,6 +166,6 @@ impl Table {
             .unwrap_or_default();
         let rest = text.strip_prefix(&format!("CREATE TABLE {} ", quoted(name)));
         rest.map(str::to_owned)
-            .ok_or_else(|| SqlError::Refused(format!("{name} is no longer a table")))
+            .ok_or_else(|| SqlError::declined(format!("{name} is no longer a table")))
     }
 }

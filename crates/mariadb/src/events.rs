@@ -74,7 +74,7 @@ impl Event {
             ),
             limit,
         ) {
-            Err(SqlError::Refused(message)) if message.contains("quorate_events") => Ok(None),
+            Err(error) if error.is_any(&[crate::Cause::NoSuchTable]) => Ok(None),
             answer => Ok(answer?.concat().pop()),
         }
     }

@@ -165,7 +165,9 @@ impl Inventory {
             let name = qualified(&schema, &name);
             let definition = match database.query(&format!("SHOW CREATE TABLE {name}"), LIMIT) {
                 // It is damaged, or was dropped meanwhile.
-                Err(SqlError::Refused(message)) if !message.contains("timeout") => {
+                Err(error @ SqlError::Refused(_))
+                    if !error.is_any(&[crate::Cause::LockWaitTimeout]) =>
+                {
                     all.unreadable.push(name.clone());
                     String::new()
                 }

@@ -13,7 +13,7 @@ mod login;
 pub mod sample;
 pub mod statement;
 
-pub use connection::{Database, Effect, SqlError};
+pub use connection::{Cause, Database, Effect, Refusal, SqlError};
 pub use login::Login;
 
 /// The result of a request to the server.

@@ -72,7 +72,7 @@ fn catch_up(call: &Call, database: &mut Database) -> Outcome {
         match database.query("SELECT 1 FROM mysql.wsrep_cluster LIMIT 1", limit) {
             Ok(_) => return Ok(()),
             // Galera gives up after its `repl.causal_read_timeout`.
-            Err(SqlError::Refused(message)) if message.contains("timeout") => {}
+            Err(error) if error.is_any(&[quorate_mariadb::Cause::LockWaitTimeout]) => {}
             Err(SqlError::NoAnswer(_)) if call.remaining() <= STATEMENT_LIMIT => {
                 return Err(Failure::error(
                     "the server has not applied the former writer's transactions in time; see `quorate galera report`",

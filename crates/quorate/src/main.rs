@@ -9,7 +9,7 @@ extern crate quorate_client;
 
 mod cli;
 mod commands;
-mod host;
+
 #[cfg(test)]
 mod manual;
 mod site_check;

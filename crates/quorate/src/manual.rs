@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 
 use clap::CommandFactory;
 use quorate_model::diag::Code;
+use quorate_problem::Area;
 
 fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
@@ -83,6 +84,56 @@ fn the_list_of_diagnostics_is_current() {
         writeln!(page, "| `{name}` | {severity} | {explanation} |").unwrap();
     }
     assert_current("docs/reference/diagnostics.md", &page);
+}
+
+#[test]
+fn the_list_of_problems_is_current() {
+    let mut page = String::from(include_str!("manual/problems.md"));
+    for (area, title, guides) in [
+        (
+            Area::Probes,
+            "Services and hosts",
+            "A failed probe counts after 5 s. See [probes](../guides/probes.md).",
+        ),
+        (
+            Area::Galera,
+            "The database",
+            "See [Galera](../guides/galera.md#problems), [servers that differ](../guides/galera.md#when-servers-differ) and [definers](../guides/moving-in.md#definers).",
+        ),
+        (
+            Area::Upkeep,
+            "Backups, certificates and imports",
+            "None of these stops the database. See [backups](../guides/backups.md#problems), [certificates](../guides/security.md#certificates) and [imports](../guides/moving-in.md#when-it-fails).",
+        ),
+        (
+            Area::Broker,
+            "The message broker",
+            "See [RabbitMQ](../guides/rabbitmq.md).",
+        ),
+        (
+            Area::Cluster,
+            "Quorum, fencing and resources",
+            "See [troubleshooting](../guides/troubleshooting.md) and [failover without fencing](../guides/leases.md).",
+        ),
+        (
+            Area::Daemon,
+            "The local daemon",
+            "Only the node that waits shows these. See [no quorum](../guides/troubleshooting.md#no-quorum-or-a-node-waits-for-its-peer).",
+        ),
+    ] {
+        write!(
+            page,
+            "\n## {title}\n\n{guides}\n\n| code | meaning |\n|---|---|\n"
+        )
+        .unwrap();
+        for code in quorate_problem::Code::ALL
+            .iter()
+            .filter(|code| code.area() == area)
+        {
+            writeln!(page, "| `{}` | {} |", code.as_str(), code.meaning()).unwrap();
+        }
+    }
+    assert_current("docs/reference/problems.md", &page);
 }
 
 fn pages_under(directory: &Path, pages: &mut Vec<PathBuf>) {

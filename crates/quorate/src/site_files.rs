@@ -8,19 +8,20 @@ use quorate_client::error::{Error, ErrorCode, Exit, Result};
 use quorate_client::reader::Source;
 use quorate_model::crm;
 use quorate_model::diag::{Code, Severity};
+use quorate_site::ErrorKind;
 use quorate_site::file::Site;
 use quorate_site::host::Access;
 use quorate_site::secrets::{Entry, Secrets};
-use quorate_site::{Problem, ProblemKind};
 
-/// A site's problem as a verb's error.
-pub fn site_error(problem: Problem) -> Error {
-    let (code, exit) = match problem.kind {
-        ProblemKind::Input => (ErrorCode::InvalidFile, Exit::Configuration),
-        ProblemKind::Failed => (ErrorCode::SetUpFailed, Exit::Failed),
-        ProblemKind::NotConfirmed => (ErrorCode::NotConfirmed, Exit::NotConfirmed),
+/// A site's error as a verb's.
+#[allow(clippy::needless_pass_by_value, reason = "it is given to `map_err`")]
+pub fn site_error(error: quorate_site::Error) -> Error {
+    let (code, exit) = match error.kind {
+        ErrorKind::Input => (ErrorCode::InvalidFile, Exit::Configuration),
+        ErrorKind::Failed | ErrorKind::Diagnosed => (ErrorCode::SetUpFailed, Exit::Failed),
+        ErrorKind::NotConfirmed => (ErrorCode::NotConfirmed, Exit::NotConfirmed),
     };
-    Error::new(code, problem.message, problem.help).exit(exit)
+    Error::new(code, &error.message, error.advice()).exit(exit)
 }
 
 /// How to reach other hosts.

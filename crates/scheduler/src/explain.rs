@@ -71,7 +71,7 @@ pub struct NodeVerdict {
     /// Why it was chosen or not.
     pub reason: Reason,
     /// A command that changes the verdict, if there is one.
-    pub way_out: Option<String>,
+    pub way_out: Option<quorate_problem::Fix>,
 }
 
 /// A part of a score.

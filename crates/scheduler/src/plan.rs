@@ -2,6 +2,7 @@
 //!
 //! A plan is immutable and leaves no choice to whoever executes it.
 
+use quorate_problem::{Fix, Purpose};
 use std::sync::Arc;
 
 pub use crate::reasons::{Code, Warning};
@@ -148,15 +149,15 @@ pub struct Blocked {
     pub what: String,
     /// Why.
     pub reason: Reason,
-    /// What the operator can do (a command).
-    pub way_out: String,
+    /// What the operator can do.
+    pub way_out: Fix,
 }
 
 impl Blocked {
     /// The next step where no specific fix is known.
     #[must_use]
-    pub fn default_fix(what: &str) -> String {
-        format!("quorate explain {what}")
+    pub fn default_fix(what: &str) -> Fix {
+        Fix::command(Purpose::Inspect, format!("quorate explain {what}"))
     }
 }
 

@@ -12,6 +12,8 @@ mod warning;
 
 use std::cell::OnceCell;
 
+use quorate_problem::{Fix, Purpose};
+
 pub use code::Code;
 pub use warning::Warning;
 
@@ -105,11 +107,16 @@ fn constraint(id: &str) -> Option<Source> {
 /// A reason, and what an operator can do about it.
 pub(crate) struct Advice {
     pub reason: Reason,
-    pub fix: Option<String>,
+    pub fix: Option<Fix>,
 }
 
 impl Reason {
-    fn with_fix(self, fix: impl Into<String>) -> Advice {
+    /// The advice is to run this command.
+    fn with_command(self, line: impl Into<String>) -> Advice {
+        self.with_fix(Fix::command(Purpose::Repair, line))
+    }
+
+    fn with_fix(self, fix: impl Into<Fix>) -> Advice {
         Advice {
             reason: self,
             fix: Some(fix.into()),

@@ -5,8 +5,8 @@ use std::net::{IpAddr, Ipv4Addr};
 
 use serde_json::json;
 
+pub use crate::common::fencing::{PRESETS, Preset};
 use crate::file::Site;
-pub use crate::services::fencing::{PRESETS, Preset};
 use crate::template::template;
 
 /// The values that `distribution` takes.

@@ -7,7 +7,9 @@
 
 pub mod blueprint;
 pub mod client;
+mod common;
 mod distribution;
+mod error;
 pub mod file;
 pub mod host;
 pub mod import;
@@ -24,6 +26,7 @@ mod steps;
 mod template;
 pub mod up;
 
+pub use error::{Error, ErrorKind, Result};
 pub use services::security::RENEWAL_FILE;
 pub use services::security::firewall::{self, Port};
 pub use services::watch::settings as watch_settings;
@@ -38,48 +41,6 @@ pub struct Restore {
     /// The GTIDs of transactions to leave out.
     pub skipped: Vec<String>,
 }
-
-/// Why something could not be done.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Problem {
-    /// The kind of failure, for the exit code.
-    pub kind: ProblemKind,
-    /// What is wrong, and where.
-    pub message: String,
-    /// What to do about it.
-    pub help: String,
-}
-
-/// The kinds of [`Problem`].
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ProblemKind {
-    /// An input file is wrong. No host was touched.
-    Input,
-    /// A step failed.
-    Failed,
-    /// The operator did not agree to a change.
-    NotConfirmed,
-}
-
-impl Problem {
-    fn input(message: impl Into<String>, help: impl Into<String>) -> Self {
-        Self {
-            kind: ProblemKind::Input,
-            message: message.into(),
-            help: help.into(),
-        }
-    }
-
-    fn failed(message: impl Into<String>, help: impl Into<String>) -> Self {
-        Self {
-            kind: ProblemKind::Failed,
-            ..Self::input(message, help)
-        }
-    }
-}
-
-/// The result of anything in this crate that can fail.
-pub type Result<T> = std::result::Result<T, Problem>;
 
 /// The number, from 1, of the line that contains a byte offset.
 fn line_number(text: &str, offset: usize) -> usize {

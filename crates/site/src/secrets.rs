@@ -147,9 +147,9 @@ pub(crate) mod tests {
 
     #[test]
     fn an_error_names_the_line_without_quoting_it() {
-        let problem = parse("a = 'x'\nb = hunter2\n").err().unwrap();
-        assert!(problem.message.starts_with("secrets.toml:2:"));
-        assert!(!format!("{problem:?}").contains("hunter2"));
+        let error = parse("a = 'x'\nb = hunter2\n").err().unwrap();
+        assert!(error.message.starts_with("secrets.toml:2:"));
+        assert!(!format!("{error:?}").contains("hunter2"));
     }
 
     #[test]

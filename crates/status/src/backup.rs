@@ -5,9 +5,9 @@ pub mod memory;
 use std::collections::BTreeMap;
 
 use quorate_core::state::ClusterState;
+use quorate_problem::{Code, Problem, Subject, fix};
 use serde::{Deserialize, Serialize};
 
-use crate::picture::Blocked;
 use crate::{duration, sections, when};
 
 /// The resource and systemd unit that archives the binary log.
@@ -121,12 +121,12 @@ impl Job {
         }
     }
 
-    fn code(self) -> &'static str {
+    fn code(self) -> Code {
         match self {
-            Self::Read => "backup-destination",
-            Self::Backup | Self::Site => "backup-failed",
-            Self::Test => "backup-test-failed",
-            Self::Retention | Self::Housekeeping => "backup-housekeeping-failed",
+            Self::Read => Code::BackupDestination,
+            Self::Backup | Self::Site => Code::BackupFailed,
+            Self::Test => Code::BackupTestFailed,
+            Self::Retention | Self::Housekeeping => Code::BackupHousekeepingFailed,
         }
     }
 }
@@ -169,7 +169,7 @@ pub struct Backups {
     #[serde(flatten)]
     pub contents: Contents,
     /// What needs an operator. None of it stops the database.
-    pub blocked: Vec<Blocked>,
+    pub blocked: Vec<Problem>,
 }
 
 impl Backups {
@@ -192,12 +192,15 @@ impl Backups {
         let mut backups =
             is_configured.then(|| Self::new(archive.collect(), jobs.collect(), now_ms))?;
         let losses = memory::Memory::of(state).losses;
-        backups.blocked.extend(losses.first().map(|first| Blocked {
-what: JOBS_RESOURCE.to_owned(),
-code: "backup-lost",
-why: match losses.len() - 1 { 0 => first.what.clone(), more => format!("{} (and {more} more)", first.what) },
-way_out: "`quorate database list` shows what can be restored; if files are missing, put them back from a copy; otherwise accept the loss: quorate database acknowledge".to_owned(),
-}));
+        backups.blocked.extend(losses.first().map(|first| {
+            let why = match losses.len() - 1 {
+                0 => first.what.clone(),
+                more => format!("{} (and {more} more)", first.what),
+            };
+            let fix = fix!("{} shows what can be restored; if files are missing, put them back from a copy; otherwise accept the loss with {}",
+                Inspect "quorate database list", Repair "quorate database acknowledge");
+            Problem::new(Code::BackupLost, Subject::Resource(JOBS_RESOURCE.to_owned()), why, fix)
+        }));
         Some(backups)
     }
 
@@ -220,21 +223,27 @@ way_out: "`quorate database list` shows what can be restored; if files are missi
         backups
     }
 
-    fn problems(&self, jobs: &JobsReport, now_ms: i64) -> Vec<Blocked> {
-        let (archive, contents, mut all) = (&self.archive, &self.contents, Vec::<Blocked>::new());
+    fn problems(&self, jobs: &JobsReport, now_ms: i64) -> Vec<Problem> {
+        let (archive, contents, mut all) = (&self.archive, &self.contents, Vec::<Problem>::new());
         let mut add = |code, what: &str, why: String| {
-            let way_out = match code {
-                "backup-damaged" => "`quorate database verify` on a database server names every damaged file".to_owned(),
-                "backup-missing" => "the cluster takes one by itself; `quorate database backup` on a database server takes one now".to_owned(),
-                _ => format!("`journalctl -u {what}` on its host has the log; once the cause is gone, `quorate restart {what}` tries again at once"),
+            let fix = match code {
+                Code::BackupDamaged => {
+                    fix!("{} on a database server names every damaged file", Inspect "quorate database verify")
+                }
+                Code::BackupMissing => {
+                    fix!("the cluster takes one by itself; {} on a database server takes one now", Repair "quorate database backup")
+                }
+                _ => {
+                    fix!("{} on its host has the log; once the cause is gone, {} tries again at once", Inspect "journalctl -u {what}", Repair "quorate restart {what}")
+                }
             };
-            if all.iter().all(|it| it.code != code) {
-                all.push(Blocked {
-                    what: what.to_owned(),
+            if all.iter().all(|known| known.code != code) {
+                all.push(Problem::new(
                     code,
+                    Subject::Resource(what.to_owned()),
                     why,
-                    way_out,
-                });
+                    fix,
+                ));
             }
         };
         let behind = match (&archive.error, archive.complete_ms) {
@@ -245,7 +254,7 @@ way_out: "`quorate database list` shows what can be restored; if files are missi
         };
         if let Some(cause) = behind {
             add(
-                "backup-archive-behind",
+                Code::BackupArchiveBehind,
                 ARCHIVE_RESOURCE,
                 format!("new transactions are not backed up: {cause}"),
             );
@@ -265,14 +274,14 @@ way_out: "`quorate database list` shows what can be restored; if files are missi
             );
         }
         if let Some(damage) = &contents.damage {
-            add("backup-damaged", JOBS_RESOURCE, damage.clone());
+            add(Code::BackupDamaged, JOBS_RESOURCE, damage.clone());
         }
         let is_overdue = |at_ms: i64, every_s: u32| {
             every_s > 0 && now_ms - at_ms > 2000 * i64::from(every_s) + GRACE_MS
         };
         match &contents.last_backup {
             None => add(
-                "backup-missing",
+                Code::BackupMissing,
                 JOBS_RESOURCE,
                 "no base backup is known, so nothing can be restored".into(),
             ),
@@ -281,11 +290,11 @@ way_out: "`quorate database list` shows what can be restored; if files are missi
                 let why = format!(
                     "new transactions cannot be restored before the next base backup, because the archive began again: {reason}"
                 );
-                add("backup-missing", JOBS_RESOURCE, why);
+                add(Code::BackupMissing, JOBS_RESOURCE, why);
             }
             Some(last) if is_overdue(last.at_ms, jobs.every_s) => {
                 add(
-                    "backup-overdue",
+                    Code::BackupOverdue,
                     JOBS_RESOURCE,
                     format!(
                         "the last base backup is {} old",
@@ -301,7 +310,7 @@ way_out: "`quorate database list` shows what can be restored; if files are missi
             .filter(|at| is_overdue(*at, jobs.test_every_s))
         {
             add(
-                "backup-test-overdue",
+                Code::BackupTestOverdue,
                 JOBS_RESOURCE,
                 format!(
                     "no restore test has succeeded for {}",
@@ -401,7 +410,7 @@ mod tests {
 
     fn codes(archive: &[ArchiveReport], jobs: &[JobsReport], now_ms: i64) -> Vec<&'static str> {
         let blocked = Backups::new(archive.to_vec(), jobs.to_vec(), now_ms).blocked;
-        Vec::from_iter(blocked.iter().map(|it| it.code))
+        Vec::from_iter(blocked.iter().map(|it| it.code.as_str()))
     }
 
     #[test]
@@ -447,7 +456,7 @@ mod tests {
         };
         let backups = Backups::new(vec![archive], vec![moved, jobs], DAY);
         assert_eq!(
-            Vec::from_iter(backups.blocked.iter().map(|it| it.code)),
+            Vec::from_iter(backups.blocked.iter().map(|it| it.code.as_str())),
             ["backup-destination"]
         );
         insta::assert_snapshot!(backups.summary(DAY), @r"

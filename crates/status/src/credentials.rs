@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 
 use quorate_core::state::ClusterState;
+use quorate_problem::{Code, Problem, Subject, fix};
 use serde::{Deserialize, Serialize};
 
-use crate::picture::{Blocked, NodeLine};
+use crate::picture::NodeLine;
 use crate::when;
 
 /// What one node reports.
@@ -51,7 +52,7 @@ pub struct Credentials {
     /// By node. An offline node is left out: it renews its credentials when it boots.
     pub nodes: BTreeMap<String, Report>,
     /// What needs an operator.
-    pub blocked: Vec<Blocked>,
+    pub blocked: Vec<Problem>,
 }
 
 impl Credentials {
@@ -69,37 +70,32 @@ impl Credentials {
     fn new(nodes: BTreeMap<String, Report>, now_ms: i64) -> Self {
         let mut blocked = Vec::new();
         for (node, report) in &nodes {
-            let mut add = |code, why: String, way_out: String| {
-                let what = format!("credentials of {node}");
-                blocked.push(Blocked {
-                    what,
+            let mut add = |code, why: String, fix| {
+                blocked.push(Problem::new(
                     code,
+                    Subject::Credentials(node.clone()),
                     why,
-                    way_out,
-                });
+                    fix,
+                ));
             };
-            let retry = format!(
-                "run `quorate renew` on {node}, and check `systemctl status quorate-watch` there"
-            );
+            let retry = fix!("run {}, and check {}", Repair "quorate renew" on node, Inspect "systemctl status quorate-watch" on node);
             if !report.errors.is_empty() {
                 let why = format!("the renewal failed: {}", report.errors.join("; "));
-                add("renewal-failed", why, retry.clone());
+                add(Code::RenewalFailed, why, retry.clone());
             }
             let expiries = report.expiries.iter();
             for (name, expiry) in expiries.filter(|(_, it)| it.is_overdue(now_ms)) {
-                let way_out = match name.as_str() {
+                let fix = match name.as_str() {
                     "public-api" => {
-                        "replace the file that `api_certificate` names, and run `quorate up`"
-                            .to_owned()
+                        fix!("replace the file that `api_certificate` names, and run {}", Repair "quorate up")
                     }
                     "ca" => {
-                        "delete the first `tls.ca` line of the secrets file, and run `quorate up`"
-                            .to_owned()
+                        fix!("delete the first `tls.ca` line of the secrets file, and run {}", Repair "quorate up")
                     }
                     _ => retry.clone(),
                 };
                 let why = format!("`{name}` has not been renewed, and {}", expiry.text(now_ms));
-                add("renewal-overdue", why, way_out);
+                add(Code::RenewalOverdue, why, fix);
             }
         }
         Self { nodes, blocked }
@@ -161,13 +157,16 @@ mod tests {
             panic!("{late:?}")
         };
         assert_eq!(
-            (problem.code, &*problem.what),
-            ("renewal-overdue", "credentials of c2")
+            (problem.code, &*problem.subject.to_string()),
+            (Code::RenewalOverdue, "credentials of c2")
         );
         assert_eq!(
             late.summary(70 * DAY_S * 1000),
             "Certificates and keys, first to expire\n  database    expires in 20 days on c2\n"
         );
-        assert_eq!(on_day(0, &["broker: no"]).blocked[0].code, "renewal-failed");
+        assert_eq!(
+            on_day(0, &["broker: no"]).blocked[0].code,
+            Code::RenewalFailed
+        );
     }
 }

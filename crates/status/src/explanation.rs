@@ -5,6 +5,7 @@ mod tests;
 mod words;
 
 use quorate_model::cib::Cib;
+use quorate_problem::Code;
 use quorate_scheduler::budget::{Fault, budget};
 use quorate_scheduler::converge::settle;
 use quorate_scheduler::event::Event;
@@ -19,7 +20,6 @@ use serde::{Serialize, Serializer};
 use serde_json::{Value, json};
 
 use super::activity::Role;
-use super::cause::Cause;
 use super::history::{self, Happening};
 use super::picture::{Failure, MoveLine, Picture};
 use super::resources;
@@ -78,7 +78,7 @@ struct WhatIf {
 #[derive(Debug, Clone, Serialize)]
 struct Stuck {
     what: String,
-    code: &'static str,
+    code: Code,
     why: Why,
     way_out: String,
 }
@@ -227,31 +227,27 @@ impl Report {
     ) {
         let is_part = |id: &str| parts.iter().any(|p| resources::is_instance(id, p));
         self.at_ms = picture.at_ms;
-        for b in picture
-            .blocked
-            .iter()
-            .filter(|b| b.what == resource || is_part(&b.what))
-        {
-            if !self
-                .blocked
-                .iter()
-                .any(|known| known.what == b.what && known.why.text == b.why)
-            {
+        for b in &picture.blocked {
+            let what = b.subject.to_string();
+            let is_listed = |known: &Stuck| known.what == what && known.why.text == b.why;
+            if (what == resource || is_part(&what)) && !self.blocked.iter().any(is_listed) {
                 let why = Why {
                     text: b.why.clone(),
                     because_of: Vec::new(),
                 };
                 // The default fix is to run this command.
-                let mut names = parts.iter().chain([&b.what]);
-                let is_default = names.any(|name| b.way_out == Blocked::default_fix(name));
+                let is_default = parts
+                    .iter()
+                    .chain([&what])
+                    .any(|name| b.fix == Blocked::default_fix(name));
                 self.blocked.push(Stuck {
-                    what: b.what.clone(),
+                    what,
                     code: b.code,
                     why,
                     way_out: if is_default {
                         String::new()
                     } else {
-                        b.way_out.clone()
+                        b.fix.text.clone()
                     },
                 });
             }
@@ -352,9 +348,9 @@ fn place(p: &Placement) -> String {
 fn stuck(b: &Blocked, lines: &Lines<'_>) -> Stuck {
     Stuck {
         what: b.what.clone(),
-        code: Cause::PLAN_BLOCKED,
+        code: Code::PlanBlocked,
         why: why(&b.reason, lines),
-        way_out: b.way_out.clone(),
+        way_out: b.way_out.text.clone(),
     }
 }
 
@@ -384,7 +380,7 @@ fn part(verdict: &Verdict, placement: &Placement, scene: &Scene<'_>) -> Part {
         score: v.score,
         why: why(&v.reason, scene.lines),
         components: components(&v.components, scene.lines),
-        way_out: v.way_out.clone(),
+        way_out: v.way_out.as_ref().map(|fix| fix.text.clone()),
     };
     Part {
         id: verdict.resource.clone(),

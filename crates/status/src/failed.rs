@@ -1,13 +1,11 @@
 //! Failed calls in words: what failed alike in several places is said once.
 
-use std::collections::BTreeSet;
 use std::fmt;
 
-use quorate_core::base::ids::base;
 use quorate_scheduler::pacemaker::{exit_word, status_word};
 use serde::{Serialize, Serializer};
 
-use super::picture::{Blocked, Failure};
+use super::picture::Failure;
 use crate::operation::{self, Operation};
 use crate::when;
 
@@ -92,28 +90,6 @@ pub fn lines(failures: &[Failure], now_ms: i64) -> Vec<String> {
             )
         })
         .collect()
-}
-
-/// Begins the reason of each blocked resource with the exit reason of its latest failure that has one. `failures` are sorted by time.
-pub(crate) fn add_exit_reasons(blocked: &mut [Blocked], failures: &[Failure]) {
-    for blocked in blocked {
-        // The leader lists what its plan blocks under its own name, as `RESOURCE: reason`.
-        let first = blocked.why.split_once(": ").map(|(first, _)| base(first));
-        let latest = failures.iter().rev().find(|failure| {
-            let resource = base(&failure.resource);
-            let is_its = resource == base(&blocked.what) || Some(resource) == first;
-            is_its && !failure.exit_reason.is_empty()
-        });
-        if let Some(failure) = latest.filter(|it| !blocked.why.contains(&it.exit_reason)) {
-            let reason = &failure.exit_reason;
-            let alike = failures
-                .iter()
-                .filter(|it| it.key == failure.key && it.exit_reason == *reason);
-            let nodes = BTreeSet::from_iter(alike.map(|it| it.node.as_str()));
-            let (operation, nodes) = (failure.operation(), Vec::from_iter(nodes).join(", "));
-            blocked.why = format!("{reason} (from {operation} on {nodes}); {}", blocked.why);
-        }
-    }
 }
 
 /// The agent's own message comes first.

@@ -6,11 +6,11 @@ pub mod roster;
 use std::fmt::Write as _;
 
 use quorate_core::state::ClusterState;
-use quorate_galera::{Cluster, Data, Kind, Member, Outcome, Phase, Problem};
+use quorate_galera::{Cluster, Data, Kind, Member, Outcome, Phase};
+use quorate_problem::{Code, Problem, Subject};
 use quorate_scheduler::standing::Standing;
 use serde::Serialize;
 
-use super::picture::Blocked;
 use super::resources::is_instance;
 use crate::galera::roster::{Load, Roster, TIMEOUT_DEFAULT};
 
@@ -33,11 +33,8 @@ pub struct Galera {
     /// For how long a server can be away without needing a full copy, at the recent write rate.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub gcache_minutes: Option<u64>,
-    /// What needs an operator.
-    pub blocked: Vec<Blocked>,
-    /// The same, with the node and the effect of each.
-    #[serde(skip)]
-    pub problems: Vec<Problem>,
+    /// What needs an operator. The problems that stop writes are critical.
+    pub blocked: Vec<Problem>,
 }
 
 named! {
@@ -113,18 +110,6 @@ fn data_state(data: Data) -> DataState {
     }
 }
 
-fn invalid_timeout((name, value): (&str, &String)) -> Problem {
-    Problem {
-        code: "galera-invalid-timeout",
-        node: None,
-        stops_writes: false,
-        why: format!(
-            "`{name}` must be a time such as 30s, found `{value}`; {TIMEOUT_DEFAULT} applies"
-        ),
-        fix: "correct the parameter with `quorate edit`".to_owned(),
-    }
-}
-
 impl Galera {
     pub(crate) fn all(state: &ClusterState, standing: &Standing, has_quorum: bool) -> Vec<Self> {
         let galera = |it: &Roster| Self::new(it, state, &it.cluster(state, standing, has_quorum));
@@ -137,7 +122,7 @@ impl Galera {
             .iter()
             .any(|it| it.node == node && !it.state.is_serving())
             && self
-                .problems
+                .blocked
                 .iter()
                 .any(|it| it.node.as_deref() == Some(node))
     }
@@ -189,18 +174,24 @@ impl Galera {
             }
         };
         let mut problems = cluster.problems(&roster.id);
-        problems.extend(roster.invalid_timeouts().map(invalid_timeout));
+        problems.extend(roster.invalid_timeouts().map(|(name, value)| {
+            let why = format!(
+                "`{name}` must be a time such as 30s, found `{value}`; {TIMEOUT_DEFAULT} applies"
+            );
+            let fix = "correct the parameter with `quorate edit`";
+            Problem::new(
+                Code::GaleraInvalidTimeout,
+                Subject::Resource(roster.id.clone()),
+                why,
+                fix,
+            )
+        }));
         let contents = roster.contents(state, cluster);
         problems.extend(quorate_galera::contents::problems(
+            &roster.id,
             &contents,
             cluster.writer.as_deref(),
         ));
-        let blocked = |problem: &Problem| Blocked {
-            what: roster.id.clone(),
-            code: problem.code,
-            why: problem.why.clone(),
-            way_out: problem.fix.clone(),
-        };
         Self {
             resource: roster.id.clone(),
             writer: roster.writer(state),
@@ -212,8 +203,7 @@ impl Galera {
                 Outcome::Winner(name) => Some(name.clone()),
                 _ => None,
             },
-            blocked: problems.iter().map(blocked).collect(),
-            problems,
+            blocked: problems,
         }
     }
 
@@ -305,7 +295,7 @@ format!("  the gcache covers {reach} of writes; a server that is away for longer
             let _ = writeln!(text, "{winner} bootstraps the cluster.");
         }
         for item in &self.blocked {
-            let _ = writeln!(text, "BLOCKED: {}\n  -> {}", item.why, item.way_out);
+            let _ = writeln!(text, "BLOCKED: {}\n  -> {}", item.why, item.fix);
         }
         text
     }

@@ -116,7 +116,7 @@ pub(crate) fn watchdogs(state: &ClusterState) -> impl Iterator<Item = Happening>
             Presence::Lost => {
                 let wait_s = super::watchdog::wait_ms(state, name)?.div_ceil(1_000);
                 let text = format!("waiting {wait_s} s for the watchdog of {name} to reset it");
-                (super::watchdog::CODE, text)
+                (quorate_problem::Code::WaitingForWatchdog.as_str(), text)
             }
             Presence::Expired if is_fencing_enabled(state) => (
                 FenceOutcome::Confirmed(Evidence::Watchdog).code(),

@@ -1,9 +1,10 @@
 //! An import of databases that has not ended.
 
 use quorate_core::state::ClusterState;
+use quorate_problem::{Code, Fix, Problem, Subject, fix};
 use serde::{Deserialize, Serialize};
 
-use crate::picture::{Blocked, NodeLine};
+use crate::picture::NodeLine;
 
 /// How far it is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -49,13 +50,15 @@ impl Import {
             .min_by_key(|it| it.error.is_some())
     }
 
-    pub(crate) fn problem(&self) -> Option<Blocked> {
-        Some(Blocked {
-            what: "import".to_owned(),
-            code: "import-stopped",
-            why: format!("the import from {} does not advance: {}", self.source, self.error.as_ref()?),
-            way_out: self.fix.clone().unwrap_or("it continues when the cause is gone; to give it up, run on the database's writer: quorate database import --cancel".to_owned()),
-        })
+    pub(crate) fn problem(&self) -> Option<Problem> {
+        let why = format!(
+            "the import from {} does not advance: {}",
+            self.source,
+            self.error.as_ref()?
+        );
+        let usual = fix!("it continues when the cause is gone; to give it up, run {} on the database's writer", LastResort "quorate database import --cancel");
+        let fix = self.fix.clone().map_or(usual, Fix::from);
+        Some(Problem::new(Code::ImportStopped, Subject::Import, why, fix))
     }
 
     pub(crate) fn summary(&self) -> String {

@@ -9,7 +9,6 @@ mod named;
 
 pub mod activity;
 pub mod backup;
-mod cause;
 pub mod credentials;
 pub mod duration;
 pub mod events;
@@ -30,6 +29,7 @@ pub mod operation;
 pub mod outdated;
 pub mod pairing;
 pub mod picture;
+mod problems;
 mod promotion_scores;
 pub mod report;
 pub mod resources;

@@ -3,30 +3,24 @@
 use std::collections::BTreeMap;
 
 use quorate_core::api::admin::LocalView;
-use quorate_core::api::evidence::FenceOutcome;
-use quorate_core::api::reason::{FenceCause, NodeEvent, WaitCode};
+use quorate_core::api::reason::{FenceCause, NodeEvent};
 use quorate_core::base::ids::NodeName;
 use quorate_core::state::facts::{self, Quorum};
 use quorate_core::state::{ClusterState, MemberRole, NodeStatus, Presence};
 use quorate_model::crm::mask_inline;
+use quorate_problem::{Area, Problem};
 use quorate_scheduler::standing::{self, Standing};
 use serde::Serialize;
 
 use super::activity::{self, Pending, Role};
 use super::backup::Backups;
-use super::cause::{Attempts, Cause};
 use super::credentials::Credentials;
 use super::failed::{CallStatus, ExitCode};
 use super::galera::Galera;
+use super::problems::{self, holds_up_nothing};
 use super::resources::{self, Kind};
 use super::services::{self, Reports, ServiceLine};
 use super::treatment::{self, Controls, Management, Modes, Restrictions};
-
-/// A fencing that took so long is worth a word, though it may still succeed.
-const FENCING_IS_SLOW_MS: i64 = 10_000;
-
-/// What is blocked when no single node or resource is.
-const CLUSTER: &str = "the whole cluster";
 
 /// Everything that `status` shows.
 #[derive(Debug, Clone, PartialEq, Serialize)]
@@ -45,8 +39,8 @@ pub struct Picture {
     pub applied: u64,
     /// The last entry of this node's log, applied or not.
     pub last_entry: LastEntry,
-    /// What cannot go on by itself, with the way out. First of all.
-    pub blocked: Vec<Blocked>,
+    /// All problems, with their consequences.
+    pub blocked: Vec<Problem>,
     /// The services that users know, if hosts probe them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub services: Vec<ServiceLine>,
@@ -56,9 +50,6 @@ pub struct Picture {
         serialize_with = "services::replicas::serialize"
     )]
     pub replicas: BTreeMap<String, quorate_model::services::replicas::Replicas>,
-    /// Those of `blocked` that come from the hosts' reports.
-    #[serde(skip)]
-    pub reported: Vec<Blocked>,
     /// The nodes.
     pub nodes: Vec<NodeLine>,
     /// The resources, in the order of the configuration.
@@ -108,19 +99,6 @@ pub struct LastEntry {
     pub term: u64,
     /// Its number.
     pub index: u64,
-}
-
-/// Something that waits for an operator.
-#[derive(Debug, Clone, PartialEq, Serialize)]
-pub struct Blocked {
-    /// What.
-    pub what: String,
-    /// The stable name of the cause.
-    pub code: &'static str,
-    /// Why.
-    pub why: String,
-    /// What to do; usually a command.
-    pub way_out: String,
 }
 
 named! {
@@ -291,16 +269,8 @@ impl Picture {
         let resources = lines(resources::lines(&state.configuration));
         let orphans = lines(treatment::orphans(state, &standing));
         let failures = failures(state);
-        let mut blocked = blocked(state, local);
-        let is_known = |line: &ResourceLine| blocked.iter().any(|b| b.what == line.id);
-        let down = resources.iter().filter(|line| !is_known(line));
-        let down: Vec<Blocked> = down
-            .filter_map(|line| runs_nowhere(line, &failures))
-            .collect();
-        blocked.extend(down);
-        let idle = without_a_node(state, local, &resources, &blocked);
-        blocked.extend(idle);
-        super::failed::add_exit_reasons(&mut blocked, &failures);
+        let mut blocked = problems::of_nodes(state, local);
+        problems::add_resources(&mut blocked, state, local, &resources, &failures);
         let galera = Galera::all(state, &standing, local.has_quorum);
         blocked.splice(0..0, galera.iter().flat_map(|it| it.blocked.clone()));
         let backups = Backups::of(state, local.wall_ms);
@@ -309,7 +279,6 @@ impl Picture {
         blocked.extend(credentials.iter().flat_map(|it| it.blocked.clone()));
         let mut picture = Self {
             services: Vec::new(),
-            reported: Vec::new(),
             import: crate::import::Import::of(state, &nodes),
             cluster: state.cluster.clone(),
             at_ms: local.wall_ms,
@@ -346,32 +315,31 @@ impl Picture {
         let reports = Reports::of(state, local);
         picture.services = services::lines(state, &reports, &picture);
         picture.replicas = services::replicas(state, &reports);
-        picture.reported = services::problems(state, &reports, &picture);
-        picture.reported.extend(
-            picture
-                .import
-                .as_ref()
-                .and_then(crate::import::Import::problem),
-        );
-        picture.blocked.extend(picture.reported.clone());
+        picture
+            .blocked
+            .extend(services::problems(state, &reports, &picture));
+        let import = picture.import.iter();
+        picture
+            .blocked
+            .extend(import.filter_map(crate::import::Import::problem));
+        let services = services::known(state, &picture);
+        problems::link(&mut picture.blocked, state, &services);
         picture
     }
 
     /// A service cannot work. Less redundancy does not count: it can be what the operator has asked for. Nor do the probes,
     /// which lag behind the command that asks this.
     pub fn has_outage(&self) -> bool {
-        let problems = self.galera.iter().flat_map(|it| &it.problems);
-        let harmless = self.upkeep().count()
-            + self.reported.len()
-            + self.nodes.iter().filter(|it| it.is_released).count()
-            + problems.filter(|it| !it.stops_writes).count();
-        self.blocked.len() > harmless
+        let is_probed =
+            |problem: &Problem| matches!(problem.code.area(), Area::Probes | Area::Broker);
+        (self.blocked.iter()).any(|problem| problem.is_critical() && !is_probed(problem))
     }
 
-    /// The problems of backups and renewals, which stop no service yet.
-    pub fn upkeep(&self) -> impl Iterator<Item = &Blocked> {
-        let backups = self.backups.iter().flat_map(|it| &it.blocked);
-        backups.chain(self.credentials.iter().flat_map(|it| &it.blocked))
+    /// The problem to name where there is room for one: the cause of the first critical problem, or else of the first.
+    pub fn main_problem(&self) -> Option<&Problem> {
+        let folded = quorate_problem::fold(&self.blocked).into_iter();
+        let most_severe = folded.min_by_key(|folded| std::cmp::Reverse(folded.severity()));
+        most_severe.map(|folded| folded.cause)
     }
 
     /// Something needs an operator.
@@ -574,238 +542,4 @@ fn moves(state: &ClusterState, now_ms: i64) -> Vec<MoveLine> {
             who: m.who.clone(),
         })
         .collect()
-}
-
-fn blocked(state: &ClusterState, local: &LocalView) -> Vec<Blocked> {
-    let mut all = Vec::new();
-    if let Some(error) = &state.broken {
-        all.push(Cause::LogNotApplied { error }.blocks(CLUSTER));
-    }
-    all.extend(without_majority(state, local));
-    for (place, (why, next_step)) in local.waits.iter().enumerate() {
-        let code = local
-            .wait_codes
-            .get(place)
-            .and_then(|code| WaitCode::named(code));
-        all.push(
-            Cause::NodeWaiting {
-                code,
-                why,
-                next_step,
-            }
-            .blocks(format!("node {}", local.name)),
-        );
-    }
-    for (name, node) in &state.nodes {
-        if node.presence == Presence::Online && node.unfence_failures > 0 {
-            all.push(not_let_in(state, name, node.unfence_failures));
-        }
-        if let Some(error) = node.lease.as_ref().and_then(|it| it.error.as_ref()) {
-            all.push(Cause::LeaseUnguarded { error }.blocks(format!("node {name}")));
-        }
-        if node.presence != Presence::Lost {
-            continue;
-        }
-        if let Some(wait_ms) = super::watchdog::wait_ms(state, name) {
-            let lost_ms = u64::try_from(local.wall_ms - node.since_wall_ms).unwrap_or(0);
-            let held = state.held_by(name);
-            let cause = Cause::WatchdogAwaited {
-                lost_ms,
-                wait_ms,
-                held: held.filter(|id| !node.left_alone.contains(*id)).collect(),
-            };
-            // Only a leader counts the time.
-            all.extend(
-                local
-                    .has_quorum
-                    .then(|| cause.blocks(format!("node {name}"))),
-            );
-        } else if !node.distrusted.is_empty() && node.fence_failures > 0 {
-            let cause = Cause::FencingRefuted {
-                node: &name.0,
-                devices: &node.distrusted,
-                held: state.held_by(name).collect(),
-            };
-            all.push(cause.blocks(format!("node {name}")));
-        } else if holds_up_nothing(state, name) {
-            let attempts = attempts(state, name, node.fence_failures);
-            all.push(
-                Cause::Released {
-                    node: &name.0,
-                    attempts,
-                }
-                .blocks(format!("node {name}")),
-            );
-        } else if node.fence_failures > 0 {
-            all.push(unfenced(state, name, node.fence_failures));
-        } else if local.wall_ms - node.since_wall_ms >= FENCING_IS_SLOW_MS {
-            all.extend(not_yet_off(state, name, local.wall_ms - node.since_wall_ms));
-        }
-    }
-    let last = state
-        .ledger
-        .back()
-        .map(|t| t.blocked.as_slice())
-        .unwrap_or_default();
-    for (what, why, next_step) in last {
-        let is_known = all
-            .iter()
-            .any(|b| b.what == *what || b.why.starts_with(&format!("{what}: ")));
-        if !is_known {
-            all.push(Cause::PlanBlocked { why, next_step }.blocks(what));
-        }
-    }
-    // The record of a node's watchdog ends when the watchdog has reset it, and begins again when it rejoins.
-    let was_reset = |name| {
-        state
-            .node(name)
-            .is_some_and(|it| it.presence == Presence::Expired)
-    };
-    let gaps = quorate_core::state::devices::gaps(state).into_iter();
-    for (name, gap) in gaps.filter(|(name, _)| !was_reset(name)) {
-        let (why, next_step) = (&gap.why, &gap.help);
-        all.push(
-            Cause::NoFenceDevice {
-                code: gap.code,
-                why,
-                next_step,
-            }
-            .blocks(format!("node {name}")),
-        );
-    }
-    all
-}
-
-/// Whether a lost node's lease has ended, and it holds nothing that needs fencing.
-pub(crate) fn holds_up_nothing(state: &ClusterState, name: &NodeName) -> bool {
-    state.node(name).is_some_and(NodeStatus::is_released) && state.held_by(name).next().is_none()
-}
-
-/// So many voters are silent that nothing can be decided.
-fn without_majority(state: &ClusterState, local: &LocalView) -> Option<Blocked> {
-    let is_silent = |name: &NodeName| {
-        let peer = local.peers.iter().find(|peer| peer.name == *name);
-        name.0 != local.name && !peer.is_some_and(|peer| peer.has_contact)
-    };
-    let voters = state
-        .members
-        .iter()
-        .filter(|(_, member)| member.role == MemberRole::Voter)
-        .map(|(name, _)| name);
-    let (silent, answering): (Vec<&NodeName>, Vec<&NodeName>) =
-        voters.partition(|name| is_silent(name));
-    let (all, there) = (silent.len() + answering.len(), answering.len());
-    // Of two voters the engine itself says what it waits for.
-    if local.has_quorum || all < 3 || there > all / 2 {
-        return None;
-    }
-    let lost = state.members.keys().filter(|name| is_silent(name));
-    let own = state.members.get(&NodeName::from(local.name.as_str()));
-    let can_recover = !own.is_some_and(|own| own.is_witness || own.is_remote);
-    let cause = Cause::NoQuorum {
-        voters: all,
-        silent_voters: silent.iter().map(|name| name.0.as_str()).collect(),
-        lost: can_recover.then(|| lost.map(|name| name.0.as_str()).collect()),
-    };
-    Some(cause.blocks(CLUSTER))
-}
-
-/// A fence device that should run and is given up everywhere after it failed, for a quarter of an hour at least. Of a service a plan tells
-/// whether it is about to start.
-fn runs_nowhere(line: &ResourceLine, failures: &[Failure]) -> Option<Blocked> {
-    if !line.is_fence_device || line.is_disabled || !line.active.is_empty() {
-        return None;
-    }
-    let own: Vec<&Failure> = failures
-        .iter()
-        .filter(|failure| resources::is_instance(&failure.resource, &line.id))
-        .collect();
-    let last = own.last()?;
-    let mut places: Vec<&str> = own.iter().map(|failure| failure.node.as_str()).collect();
-    places.sort_unstable();
-    places.dedup();
-    let error = if last.exit_reason.is_empty() {
-        &last.result.to_string()
-    } else {
-        &last.exit_reason
-    };
-    let cause = Cause::FenceDeviceFailed {
-        device: &line.id,
-        nodes: places,
-        error,
-    };
-    Some(cause.blocks(&line.id))
-}
-
-/// Services that should run and that no node may run. To find that out takes a plan: only while something is down.
-fn without_a_node(
-    state: &ClusterState,
-    local: &LocalView,
-    resources: &[ResourceLine],
-    known: &[Blocked],
-) -> Vec<Blocked> {
-    let is_down = |line: &ResourceLine| {
-        let is_service = line.kind == Kind::Primitive && !line.is_fence_device;
-        let is_told = known.iter().any(|b| b.what == line.id);
-        is_service && line.active.is_empty() && !line.is_disabled && !is_told
-    };
-    let down: Vec<&ResourceLine> = resources.iter().filter(|line| is_down(line)).collect();
-    // Who has no quorum, or may not decide, has said so.
-    if down.is_empty() || !local.has_quorum || state.broken.is_some() {
-        return Vec::new();
-    }
-    let cib = facts::cib(state, Quorum::Has, local.wall_ms);
-    let options = crate::inputs::options(local.wall_ms / 1_000);
-    let mut idle = quorate_scheduler::nowhere::services(&cib, &options);
-    idle.retain(|service| down.iter().any(|line| line.id == service.what));
-    let blocked = |service: quorate_scheduler::plan::Blocked| {
-        let (why, next_step) = (&service.reason.text, &service.way_out);
-        Cause::NoEligibleNode { why, next_step }.blocks(&service.what)
-    };
-    idle.into_iter().map(blocked).collect()
-}
-
-/// A fence device that hangs says nothing for a minute, and services are down meanwhile.
-fn not_yet_off(state: &ClusterState, name: &NodeName, lost_ms: i64) -> Option<Blocked> {
-    // Without fencing it is only waited for: the cluster goes on by itself.
-    let held: Vec<&str> = state.held_by(name).collect();
-    let is_blocked = !held.is_empty() && quorate_core::state::facts::is_fencing_enabled(state);
-    let node = &name.0;
-    is_blocked.then(|| {
-        Cause::FencingSlow {
-            node,
-            lost_ms,
-            held,
-        }
-        .blocks(format!("node {name}"))
-    })
-}
-
-/// How often it was tried, how it ended last, and what comes next if that takes long.
-fn attempts<'a>(state: &'a ClusterState, name: &NodeName, count: u32) -> Attempts<'a> {
-    let mut records = state.fencing.iter().rev();
-    let last_error = records.find_map(|record| match &record.outcome {
-        FenceOutcome::Failed(words) if record.target == *name => Some(words.as_str()),
-        _ => None,
-    });
-    let retries = quorate_core::state::devices::retries(state);
-    Attempts {
-        count,
-        last_error,
-        next: retries.are_spent(count).then(|| retries.told(count)),
-    }
-}
-
-fn not_let_in(state: &ClusterState, name: &NodeName, failures: u32) -> Blocked {
-    let attempts = attempts(state, name, failures);
-    Cause::UnfencingFailed { attempts }.blocks(format!("node {name}"))
-}
-
-fn unfenced(state: &ClusterState, name: &NodeName, failures: u32) -> Blocked {
-    let cause = Cause::FencingFailed {
-        node: &name.0,
-        attempts: attempts(state, name, failures),
-        held: state.held_by(name).collect(),
-    };
-    cause.blocks(format!("node {name}"))
 }

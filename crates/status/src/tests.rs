@@ -103,7 +103,11 @@ fn a_service_that_no_node_may_run_needs_attention() {
     let forbidden = "location a db-g -inf: n1\nlocation b db-g -inf: n2\n";
     let picture = down(forbidden);
     assert!(picture.needs_attention());
-    let blocked: Vec<_> = picture.blocked.iter().map(|b| b.what.as_str()).collect();
+    let blocked: Vec<_> = picture
+        .blocked
+        .iter()
+        .map(|b| b.subject.to_string())
+        .collect();
     assert_eq!(blocked, ["db-fs-p"], "what goes with it is not told again");
     let said = text::status(&picture, &TimeZone::UTC);
     let said: String = said
@@ -146,7 +150,10 @@ fn what_is_down_on_purpose_or_about_to_start_needs_none() {
     // What goes with something that is stopped.
     let member = "primitive web ocf:heartbeat:apache\ncolocation web-with-old inf: web old-p\n";
     let blocked = down(member).blocked;
-    assert!(blocked.iter().all(|b| b.what != "web"), "{blocked:?}");
+    assert!(
+        blocked.iter().all(|b| b.subject.to_string() != "web"),
+        "{blocked:?}"
+    );
 }
 
 /// Its recovery takes a moment, and `status` said that it waits for an operator; it said so for ever of what was stopped on purpose.
@@ -202,13 +209,14 @@ fn a_fence_device_that_hangs_is_no_reason_to_say_nothing() {
         status.fence_failures = 0;
         status.since_wall_ms = NOW - lost_ms;
         let all = picture((state.clone(), local.clone())).blocked;
-        all.into_iter().find(|blocked| blocked.what == "node n1")
+        all.into_iter()
+            .find(|blocked| blocked.subject.to_string() == "node n1")
     };
     assert!(said(2_000).is_none(), "fencing takes its time");
     let blocked = said(21_000).expect("a reason");
-    assert_eq!(blocked.code, "fencing-slow");
+    assert_eq!(blocked.code.as_str(), "fencing-slow");
     assert!(blocked.why.starts_with("lost 21 s ago"), "{}", blocked.why);
-    assert!(blocked.way_out.contains("quorate fence confirm n1"));
+    assert!(blocked.fix.text.contains("quorate fence confirm n1"));
 }
 
 #[test]
@@ -218,13 +226,16 @@ fn the_wait_for_a_watchdog_is_shown_with_its_length_and_needs_no_operator() {
     (n1.had_device, n1.fence_failures, n1.detection_ms) = (false, 0, 1_000);
     n1.since_wall_ms = NOW - 5_000;
     let blocked = Picture::new(&state, &local).blocked;
-    let wait = blocked.iter().find(|it| it.what == "node n1").unwrap();
-    assert_eq!(wait.code, "waiting-for-watchdog");
+    let wait = blocked
+        .iter()
+        .find(|it| it.subject.to_string() == "node n1")
+        .unwrap();
+    assert_eq!(wait.code.as_str(), "waiting-for-watchdog");
     assert_eq!(
         wait.why,
         "lost 5 s ago; waiting 13 s for its watchdog to reset it (about 8 s left)"
     );
-    assert!(!wait.way_out.contains("fence"));
+    assert!(!wait.fix.text.contains("fence"));
     let has_event =
         |state: &ClusterState, code| history::all(state).iter().any(|it| it.code == code);
     assert!(has_event(&state, "waiting-for-watchdog"));
@@ -238,7 +249,10 @@ fn the_wait_for_a_watchdog_is_shown_with_its_length_and_needs_no_operator() {
     let n1 = NodeName::from("n1");
     assert!(quorate_core::state::devices::gap(&state, &n1).is_some());
     let blocked = Picture::new(&state, &local).blocked;
-    assert!(blocked.iter().all(|it| it.what != "node n1"), "{blocked:?}");
+    assert!(
+        blocked.iter().all(|it| it.subject.to_string() != "node n1"),
+        "{blocked:?}"
+    );
 }
 
 #[test]

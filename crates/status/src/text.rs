@@ -115,11 +115,8 @@ fn blocked(out: &mut String, picture: &Picture) {
         return;
     }
     put!(out, "BLOCKED");
-    for b in &picture.blocked {
-        put!(out, "  {}: {}", b.what, b.why);
-        if !b.way_out.is_empty() {
-            put!(out, "    -> {}", b.way_out);
-        }
+    for problem in quorate_problem::fold(&picture.blocked) {
+        put!(out, "  {}", problem.to_string().replace('\n', "\n  "));
     }
     put!(out, "");
 }

@@ -3,9 +3,6 @@
 use quorate_core::base::ids::NodeName;
 use quorate_core::state::{ClusterState, cut_off, document};
 
-/// The stable code of the wait.
-pub const CODE: &str = "waiting-for-watchdog";
-
 /// How long the leader waits after the loss of this node; `None` if it does not wait for a watchdog.
 pub fn wait_ms(state: &ClusterState, node: &NodeName) -> Option<u64> {
     let configured = state.option("detection-time");

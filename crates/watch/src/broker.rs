@@ -6,13 +6,14 @@ use quorate_node::clock;
 use quorate_probe::rabbitmq::Status;
 use quorate_probe::settings::Broker;
 use quorate_status::galera::roster::{is_managed_on, standing};
-use quorate_status::services::hosts_of;
+use quorate_status::services::{hosts_of, spare_copies};
 
 use crate::board::{Board, Found, Place, condition};
 use crate::cluster::{self, View};
 use crate::decide::Lasting;
-use crate::decide::restart::{Backoff, is_spare};
+use crate::decide::restart::Backoff;
 use crate::host;
+use quorate_model::services::replicas::QUEUES_CAN_SPARE_BROKER;
 
 /// RabbitMQ's tools take a second of processor time, so they run only while publishers are blocked, and not more often than this.
 const ASK_EVERY_MS: u64 = 5_000;
@@ -90,17 +91,17 @@ fn is_only_obstacle(view: &View, service: &str) -> bool {
     let reports = view.reports();
     let others = || reports.about(service).filter(|it| it.0 != view.local.name);
     let linked = others().filter(|it| it.1.report.fitness != Fitness::NoLink);
-    let working = linked
-        .filter_map(|it| it.2.instance.as_ref())
-        .filter(|it| matches!(it.verdict, Verdict::Answers | Verdict::Blocked));
+    let working = linked.filter_map(|(host, _, broker)| {
+        matches!(
+            broker.instance.as_ref()?.verdict,
+            Verdict::Answers | Verdict::Blocked
+        )
+        .then_some(host)
+    });
     others()
         .flat_map(|it| &it.1.report.conditions)
         .all(|it| it.kind != ConditionKind::BrokerAlarm)
-        && is_spare(
-            Redundancy::Majority,
-            working.count(),
-            hosts_of(&view.state, service).len(),
-        )
+        && spare_copies(&view.state, service, Redundancy::Majority, working).is_some()
         && is_managed(view, service, &view.local.name)
 }
 
@@ -145,12 +146,7 @@ impl Alarms {
         {
             self.is_alone = Lasting::default();
             // A queue may lack a replica on another broker.
-            if tool(
-                broker,
-                &["rabbitmq-queues", "-q", "check_if_node_is_quorum_critical"],
-            )
-            .is_ok()
-            {
+            if tool(broker, &QUEUES_CAN_SPARE_BROKER).is_ok() {
                 let expires_ms = Some(self.backoff.scale(FIRST_BAN_MS, now_ms));
                 cluster::ask(
                     board,

@@ -39,7 +39,7 @@ const REFUSALS_MAX: u32 = 15;
 const SCHEMAS_MAX: usize = 100;
 const SAMPLE_EVERY: Duration = Duration::from_secs(30);
 
-pub struct Keeper {
+pub struct Monitor {
     board: &'static Board,
     own: &'static settings::Database,
     database: Database,
@@ -61,7 +61,7 @@ pub struct Keeper {
     began: Instant,
 }
 
-impl Keeper {
+impl Monitor {
     pub fn new(board: &'static Board, own: &'static settings::Database) -> Result<Self> {
         let now = Instant::now();
         Ok(Self {

@@ -156,7 +156,7 @@ impl<'b> Converter<'b> {
         } else {
             let reason =
                 "it is large, or has triggers or a history, and may differ between the servers";
-            Err(SqlError::Refused(reason.to_owned()))
+            Err(SqlError::declined(reason))
         }
     }
 }

@@ -3,17 +3,17 @@
 use std::time::Duration;
 
 use quorate_core::base::level::Level;
-use quorate_import::keeper::Keeper;
+use quorate_import::background::BackgroundTask;
 use quorate_status::sections;
 
 use crate::board::Board;
 use crate::cluster;
 
 pub fn run(board: &Board, socket: &str) -> Result<(), String> {
-    let mut keeper = Keeper::new(socket).map_err(|it| it.message)?;
+    let mut task = BackgroundTask::new(socket).map_err(|it| it.message)?;
     loop {
         // A server that does not answer is reported by its probe.
-        let import = keeper.round().unwrap_or_default();
+        let import = task.round().unwrap_or_default();
         let update = sections::IMPORT.set(import.as_ref());
         if let Some(view) = board
             .view()

@@ -95,8 +95,8 @@ pub fn run(settings: Settings, context: &Context) -> String {
             refusals.check();
             Ok(Vec::new())
         });
-        match database::Keeper::new(board, own) {
-            Ok(mut keeper) => board.task("database", database::EVERY, move || keeper.check()),
+        match database::Monitor::new(board, own) {
+            Ok(mut monitor) => board.task("database", database::EVERY, move || monitor.check()),
             Err(error) => return error.to_string(),
         }
     }

@@ -4,12 +4,11 @@
 use quorate_core::api::service::{Condition, ConditionKind, Redundancy};
 use quorate_node::clock;
 use quorate_probe::settings::Broker;
-use quorate_status::services::hosts_of;
+use quorate_status::services::spare_copies;
 
 use crate::board::{Board, Found, condition};
 use crate::broker::{is_managed, tool};
 use crate::decide::Lasting;
-use crate::decide::restart::is_spare;
 
 /// The tool takes a second of processor time.
 const EVERY_MS: u64 = 60_000;
@@ -60,11 +59,13 @@ impl Queues {
             self.brokers = brokers.iter().map(|it| (*it).to_owned()).collect();
             (self.due_ms, self.timers) = (now_ms + SOON_MS, Timers::default());
         }
-        let is_majority = is_spare(
+        let is_majority = spare_copies(
+            &view.state,
+            &broker.service,
             Redundancy::Majority,
-            brokers.len(),
-            hosts_of(&view.state, &broker.service).len(),
-        );
+            brokers.iter().copied(),
+        )
+        .is_some();
         if self.brokers.first() != Some(&view.local.name) || !is_majority {
             self.found.clear();
         } else if now_ms >= self.due_ms {

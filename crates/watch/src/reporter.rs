@@ -10,12 +10,12 @@ use quorate_model::UNFIT_ATTRIBUTE;
 use quorate_node::clock;
 use quorate_probe::settings::{self, PROXY, Service};
 use quorate_status::events::Event;
-use quorate_status::services::{Reports, hosts_of};
+use quorate_status::services::{Reports, spare_copies};
 
 use crate::board::{Board, Place};
 use crate::cluster::{self, View};
 use crate::decide::address::Candidacy;
-use crate::decide::restart::{self, Activity, Fault, Patience};
+use crate::decide::restart::{Activity, Fault, Patience};
 use crate::host;
 
 const TICK_MS: u64 = 250;
@@ -27,7 +27,7 @@ struct Reporter {
     board: &'static Board,
     candidacy: Candidacy,
     patience: BTreeMap<String, Patience>,
-    /// The essence of the last report that the cluster has accepted, and when.
+    /// The urgent part of the last report that the cluster has accepted, and when.
     sent: (HostReport, u64),
     /// The history has been told that this host gives up the address.
     has_announced: bool,
@@ -60,22 +60,19 @@ pub fn run(board: &'static Board) -> String {
 }
 
 /// What must be reported at once. Figures and the texts of errors can change all the time.
-fn essence(report: &HostReport) -> HostReport {
-    let mut essence = HostReport {
+fn urgent_part(report: &HostReport) -> HostReport {
+    let mut part = HostReport {
         sent_wall_ms: 0,
         figures: Vec::new(),
         ..report.clone()
     };
-    let findings = essence
+    let findings = part
         .services
         .iter_mut()
         .flat_map(|it| it.instance.iter_mut().chain(&mut it.at_address));
     findings.for_each(|it| it.error.clear());
-    essence
-        .conditions
-        .iter_mut()
-        .for_each(|it| it.detail.clear());
-    essence
+    part.conditions.iter_mut().for_each(|it| it.detail.clear());
+    part
 }
 
 fn report(board: &Board, view: &View) -> HostReport {
@@ -144,12 +141,12 @@ impl Reporter {
             self.mark_fitness(view, &own, &others, now_ms);
         }
         self.restart_instances(view, &own, &reports, now_ms);
-        let (essence, repeat_ms) = (
-            essence(&own),
+        let (urgent_part, repeat_ms) = (
+            urgent_part(&own),
             if is_known { REPEAT_MS.into() } else { 1000 },
         );
         if view.state.level >= Level::THIRD
-            && (essence != self.sent.0 || now_ms - self.sent.1 >= repeat_ms)
+            && (urgent_part != self.sent.0 || now_ms - self.sent.1 >= repeat_ms)
         {
             own.sent_wall_ms = clock::wall_ms();
             if cluster::ask(
@@ -158,7 +155,7 @@ impl Reporter {
             )
             .is_ok()
             {
-                self.sent = (essence, now_ms);
+                self.sent = (urgent_part, now_ms);
             }
         }
     }
@@ -224,11 +221,13 @@ impl Reporter {
         {
             let ServiceReport { name, resource, .. } = service;
             let is_spare = || {
-                restart::is_spare(
+                spare_copies(
+                    &view.state,
+                    name,
                     service.redundancy,
-                    others.answering(name).len(),
-                    hosts_of(&view.state, name).len(),
+                    others.answering(name),
                 )
+                .is_some()
             };
             let is_split_off = view.reports().is_split_off(&view.local.name, name);
             let fault = Fault::of(own, service, is_split_off).filter(|_| is_spare());

@@ -52,7 +52,7 @@ pub fn lints(tally: &mut Tally) {
         "crates/e2e/assets/redfish.py",
         "crates/e2e/assets/revoke.py",
         "crates/e2e/assets/strain.py",
-        "crates/site/src/services/keystone/templates/quorate_keystone.py",
+        "crates/site/src/services/openstack/keystone/templates/quorate_keystone.py",
         "crates/site/src/services/openstack/templates/quorate_api.py",
         "crates/site/src/services/openstack/templates/sitecustomize.py",
         "contrib/salt/_states/quorate.py",

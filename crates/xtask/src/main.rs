@@ -10,6 +10,8 @@ mod install;
 mod jobs;
 mod keys;
 mod labels;
+#[cfg(test)]
+mod layers;
 mod package;
 mod runner;
 mod sim;

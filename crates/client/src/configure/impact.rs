@@ -39,7 +39,7 @@ pub struct Impact {
     /// Resources that run with parameters other than the configured ones until something restarts them.
     pub stale: Vec<String>,
     /// Why clients of a replicated service would not be served, by its resource.
-    pub objections: BTreeMap<String, String>,
+    pub objections: BTreeMap<String, quorate_model::services::replicas::Objection>,
     /// Services of which no instance keeps running.
     interrupted: Vec<String>,
     /// Resources that run now, with the nodes on which they are promoted.
@@ -253,7 +253,7 @@ impl Impact {
             "abandoned": self.abandoned,
             "stale": self.stale,
             "interrupted": self.interrupted,
-            "objections": self.objections,
+            "objections": BTreeMap::from_iter(self.objections.iter().map(|(id, why)| (id, why.to_string()))),
             "quorum": self.outcome.votes,
         })
     }

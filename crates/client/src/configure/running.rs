@@ -210,7 +210,7 @@ fn end(
         let is_blocked = picture
             .blocked
             .iter()
-            .any(|blocked| leaves.contains(&blocked.what));
+            .any(|problem| leaves.iter().any(|id| problem.resource() == Some(id)));
         !is_due && (is_blocked || goal.is_reached(state, resource, picture))
     };
     // What else is blocked in the cluster was told, and is not this verb's result.

@@ -111,9 +111,12 @@ fn obstacles(scene: &Scene, picture: &Picture, lineage: &Lineage<'_>) -> Vec<Str
         quorate_core::state::view::go_together(&scene.state.configuration, id, base(other))
     };
     let is_here = |node: &str| scene.node.as_ref().is_none_or(|named| named.0 == node);
-    let blocked = picture.blocked.iter().filter(|it| is_related(&it.what));
+    let blocked = picture
+        .blocked
+        .iter()
+        .filter(|it| is_related(&it.subject.to_string()));
     let mut found: Vec<String> = blocked
-        .map(|it| format!("'{}': {}", it.what, it.why))
+        .map(|it| format!("'{}': {}", it.subject, it.why))
         .collect();
     let bans = picture
         .moves

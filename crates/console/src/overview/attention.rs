@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use quorate_core::api::admin::LocalView;
 use quorate_core::base::ids::base;
-use quorate_status::picture::{Blocked, Failure, Picture};
+use quorate_problem::{Code, Folded, Problem, Severity, Subject};
+use quorate_status::picture::{Failure, Picture};
 use quorate_status::site::{BackEndState, Readings};
 use quorate_status::{failed, operation};
 use serde::Serialize;
@@ -24,7 +25,21 @@ pub struct Attention {
     pub what: String,
     pub why: String,
     pub fix: String,
+    /// The problems that follow from this one.
+    pub consequences: Vec<String>,
     pub offers: Vec<Offer>,
+}
+
+/// The entry as `top` shows it.
+impl std::fmt::Display for Attention {
+    fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(out, "{}: {}\n  -> {}", self.what, self.why, self.fix)?;
+        let mut lines = self
+            .consequences
+            .iter()
+            .map(|line| line.replace('\n', "\n  "));
+        lines.try_for_each(|line| write!(out, "\n  as a result, {line}"))
+    }
 }
 
 fn warning(code: &'static str, what: &str, why: &str, fix: &str) -> Attention {
@@ -35,6 +50,7 @@ fn warning(code: &'static str, what: &str, why: &str, fix: &str) -> Attention {
         what,
         why,
         fix,
+        consequences: Vec::new(),
         offers: Vec::new(),
     }
 }
@@ -45,12 +61,12 @@ pub fn all(
     local: &LocalView,
     readings: &Readings,
 ) -> Vec<Attention> {
-    let own = picture
-        .blocked
-        .iter()
-        .filter(|it| !follows_from_node(picture, it));
     let mut all = of_nodes(picture, nodes);
-    all.extend(own.map(|it| blocked(picture, nodes, it)));
+    let folded = quorate_problem::fold(&picture.blocked);
+    let own = folded
+        .iter()
+        .filter(|it| !repeats_offline_node(picture, it));
+    all.extend(own.map(|it| of_problem(picture, nodes, it)));
     let mut failures: BTreeMap<&str, Vec<Failure>> = BTreeMap::new();
     for failure in &picture.failures {
         failures
@@ -60,10 +76,8 @@ pub fn all(
     }
     // The entry of a blocked resource has its failure already.
     let is_told = |resource: &str| {
-        picture
-            .blocked
-            .iter()
-            .any(|it| subject(picture, it) == resource)
+        let mut blocked = picture.blocked.iter().filter_map(Problem::resource);
+        blocked.any(|id| base(id) == resource)
     };
     for (resource, failures) in failures.iter().filter(|(resource, _)| !is_told(resource)) {
         let why = failed::lines(failures, picture.at_ms)
@@ -104,79 +118,67 @@ pub fn all(
     all
 }
 
-/// Whether a problem of Galera only repeats that a node is offline.
-fn follows_from_node(picture: &Picture, blocked: &Blocked) -> bool {
-    let is_offline = |name: &String| {
-        picture
-            .nodes
-            .iter()
-            .any(|it| it.name == *name && !it.is_online)
-    };
-    let mut problems = picture.galera.iter().flat_map(|it| &it.problems);
-    problems.any(|it| {
-        it.why == blocked.why && !it.stops_writes && it.node.as_ref().is_some_and(is_offline)
-    })
+/// The page has its own entry for a node that is offline.
+fn repeats_offline_node(picture: &Picture, folded: &Folded<'_>) -> bool {
+    let (cause, mut offline) = (
+        folded.cause,
+        picture.nodes.iter().filter(|node| !node.is_online),
+    );
+    cause.resource().is_some()
+        && folded.severity() == Severity::Warning
+        && offline.any(|node| cause.node.as_ref() == Some(&node.name))
 }
 
-/// The node or resource that is blocked. The leader lists what its plan blocks under its own name, as `RESOURCE: reason`.
-fn subject<'a>(picture: &'a Picture, blocked: &'a Blocked) -> &'a str {
-    let mut parts = blocked
-        .why
-        .split("; ")
-        .filter_map(|part| Some(base(part.split_once(": ")?.0)));
-    let resource = parts.find(|id| picture.resources.iter().any(|line| line.id == *id));
-    let is_of_leader = blocked.what.strip_prefix("node ") == Some(&picture.seen_from);
-    resource
-        .filter(|_| is_of_leader)
-        .unwrap_or(base(&blocked.what))
-}
-
-fn blocked(picture: &Picture, nodes: &[Node], blocked: &Blocked) -> Attention {
-    let what = subject(picture, blocked);
-    // The fix names the commands that help; those that exist as actions become buttons.
-    let advises = |command: &str| blocked.way_out.contains(&format!("quorate {command}"));
-    let mut offers = Vec::new();
+/// The commands of the fix that exist as actions become buttons.
+fn of_problem(picture: &Picture, nodes: &[Node], folded: &Folded<'_>) -> Attention {
+    let (problem, mut offers) = (folded.cause, Vec::new());
+    let advises = |verb: &str, name: &str| problem.fix.runs(&format!("quorate {verb} {name}"));
     for node in nodes {
-        let is_it = what.strip_prefix("node ") == Some(&node.name)
-            || advises(&format!("fence confirm {}", node.name));
-        if node.is_unclean && is_it {
+        let is_subject = problem.subject == Subject::Node(node.name.clone());
+        if node.is_unclean && (is_subject || advises("fence confirm", &node.name)) {
             offers.extend(offers::power(node));
         }
-        if node.is_standby && advises("online") {
+        if node.is_standby && advises("online", &node.name) {
             offers.push(offers::standby(node).at(format!("of {}", node.name)));
         }
     }
-    if picture.failures.iter().any(|it| base(&it.resource) == what) {
-        offers.push(offers::cleanup(what).at(what));
+    let all = || std::iter::once(&problem).chain(&folded.consequences);
+    let resources = Vec::from_iter(all().filter_map(|it| it.resource()).map(base));
+    for resource in &resources {
+        if picture
+            .failures
+            .iter()
+            .any(|failure| base(&failure.resource) == *resource)
+        {
+            offers.push(offers::cleanup(resource).at(*resource));
+        }
     }
-    let moves = picture
-        .moves
-        .iter()
-        .filter(|it| it.resource == what || advises(&format!("clear {}", it.resource)));
-    offers.extend(moves.map(|it| offers::clear(&it.resource).at(format!("of {}", it.resource))));
+    for moved in picture.moves.iter().map(|it| it.resource.as_str()) {
+        if resources.contains(&moved) || advises("clear", moved) {
+            offers.push(offers::clear(moved).at(format!("of {moved}")));
+        }
+    }
     offers.dedup();
-    let galera = picture.galera.iter().find(|it| it.resource == what);
-    let problem = galera.and_then(|galera| galera.problems.iter().find(|it| it.why == blocked.why));
-    if let (Some(galera), Some(problem)) = (galera, problem)
-        && problem.node.is_some()
-        && problem.node == galera.writer
-    {
-        offers.extend(site::switchovers(galera, picture));
+    for galera in &picture.galera {
+        if problem.resource() == Some(&galera.resource)
+            && problem.node.is_some()
+            && problem.node == galera.writer
+        {
+            offers.extend(site::switchovers(galera, picture));
+        }
     }
-    let is_upkeep = picture.upkeep().any(|it| it == blocked);
-    let why = operation::in_words(&blocked.why.replacen(
-        &format!("{what}: "),
-        "",
-        usize::from(what != blocked.what),
-    ));
+    let what = problem
+        .resource()
+        .map_or(problem.subject.to_string(), |id| base(id).to_owned());
+    let why = operation::in_words(&problem.why);
     Attention {
-        health: if is_upkeep || problem.is_some_and(|it| !it.stops_writes) {
-            Health::Warning
-        } else {
-            Health::Bad
+        health: match folded.severity() {
+            Severity::Critical => Health::Bad,
+            Severity::Warning => Health::Warning,
         },
+        consequences: folded.consequence_lines(),
         offers,
-        ..warning(blocked.code, what, &why, &blocked.way_out)
+        ..warning(problem.code.as_str(), &what, &why, &problem.fix.text)
     }
 }
 
@@ -184,11 +186,8 @@ fn of_nodes(picture: &Picture, nodes: &[Node]) -> Vec<Attention> {
     let mut all = Vec::new();
     for (line, node) in picture.nodes.iter().zip(nodes) {
         let what = format!("node {}", node.name);
-        if picture
-            .blocked
-            .iter()
-            .any(|it| subject(picture, it) == what)
-        {
+        let subject = Subject::Node(node.name.clone());
+        if picture.blocked.iter().any(|it| it.subject == subject) {
             continue;
         }
         let offers = offers::power(node);
@@ -241,7 +240,7 @@ fn of_site(picture: &Picture, local: &LocalView, readings: &Readings) -> Vec<Att
             alarm.node
         );
         let item = warning(
-            "rabbitmq-alarm",
+            Code::RabbitmqAlarm.as_str(),
             &format!("node {}", alarm.node),
             &why,
             &fix,
@@ -263,7 +262,7 @@ fn of_site(picture: &Picture, local: &LocalView, readings: &Readings) -> Vec<Att
         {
             let why = format!("HAProxy sends no clients to {}: {}", it.server, it.check);
             all.push(warning(
-                "backend-down",
+                Code::BackendDown.as_str(),
                 &it.service,
                 &why,
                 &format!("check the service's log on {}", it.server),
@@ -376,6 +375,10 @@ fn merged(all: Vec<Attention>) -> Vec<Attention> {
         if more > 0 {
             shared.what += &format!(" and {more} more");
         }
+        shared.consequences = items
+            .iter()
+            .flat_map(|it| it.consequences.clone())
+            .collect();
         for offer in items.into_iter().flat_map(|it| it.offers) {
             if !shared.offers.contains(&offer) {
                 shared.offers.push(offer);

@@ -186,7 +186,10 @@ fn summary(
     let working = Vec::from_iter(line.active.iter().filter(works));
     let worst = cells.iter().max_by_key(|it| it.health);
     if working.is_empty() {
-        let is_blocked = picture.blocked.iter().any(|it| it.what == line.id);
+        let is_blocked = picture
+            .blocked
+            .iter()
+            .any(|it| it.resource() == Some(&line.id));
         return match worst {
             Some(cell) => (cell.health, cell.state.clone()),
             None if line.is_disabled || picture.controls.is_stopping_all => {

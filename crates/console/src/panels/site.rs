@@ -106,8 +106,8 @@ fn database(galera: &Galera, picture: &Picture) -> Panel {
             flow.unwrap_or_default(),
         ]
     };
-    let health = match &galera.problems {
-        problems if problems.iter().any(|it| it.stops_writes) => Health::Bad,
+    let health = match &galera.blocked {
+        problems if problems.iter().any(quorate_problem::Problem::is_critical) => Health::Bad,
         problems if problems.is_empty() => Health::Good,
         _ => Health::Warning,
     };

@@ -165,13 +165,7 @@ fn notices(overview: &Overview, look: Look, width: usize) -> Vec<Line<'static>> 
         ))));
     }
     for item in &overview.attention {
-        let text = format!(
-            "{} {}: {}\n  -> {}",
-            look.mark(item.health),
-            item.what,
-            item.why,
-            item.fix
-        );
+        let text = format!("{} {item}", look.mark(item.health));
         lines.extend(
             wrapped(&text, width)
                 .into_iter()

@@ -7,7 +7,7 @@ use crate::overview::Attention;
 use crate::panels::{Details, Panel};
 
 pub fn attention(items: &[Attention]) -> String {
-    let item = |it: &Attention| format!("{}: {}\n  -> {}\n", it.what, it.why, it.fix);
+    let item = |it: &Attention| format!("{it}\n");
     match items {
         [] => "Nothing.\n".to_owned(),
         items => items.iter().map(item).collect(),

@@ -536,6 +536,10 @@ pub struct LocalView {
     #[n(16)]
     #[cbor(default)]
     pub unrecorded: Vec<crate::api::report::Report>,
+    /// The commands in the advice of each of the first `waits`.
+    #[n(17)]
+    #[cbor(default)]
+    pub wait_commands: Vec<Vec<quorate_problem::Command>>,
 }
 
 /// A peer as one node sees it.

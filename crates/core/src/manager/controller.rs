@@ -436,7 +436,13 @@ impl Controller {
         let blocked: Vec<(String, String, String)> = plan
             .blocked
             .iter()
-            .map(|b| (b.what.clone(), b.reason.text.clone(), b.way_out.clone()))
+            .map(|b| {
+                (
+                    b.what.clone(),
+                    b.reason.text.clone(),
+                    b.way_out.text.clone(),
+                )
+            })
             .chain(facts::what_is_left_running(world.state))
             .collect();
         forget_moves(world, out);

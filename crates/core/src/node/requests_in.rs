@@ -128,6 +128,7 @@ impl Node {
                 .iter()
                 .map(|wait| wait.code().as_str().to_owned())
                 .collect(),
+            wait_commands: waits.iter().map(|wait| wait.fix().commands).collect(),
             wall_ms: self.now.wall_ms,
             version: env!("CARGO_PKG_VERSION").to_owned(),
             removed: self
@@ -178,13 +179,11 @@ impl Node {
         let others = self.state.members.keys();
         let others = others.filter(|name| **name != self.name);
         let lost: String = others.map(|name| format!(" --lost {name}")).collect();
-        let gone = match self.state.members.len() > 2 {
-            true => format!(
-                "if it is permanently powered off, power off the other nodes too and run `quorate recover{lost}`"
-            ),
-            false => format!("if it is permanently powered off, run `quorate recover{lost}`"),
+        let recover = match self.state.members.len() > 2 {
+            true => "if it is permanently powered off, power off the other nodes too and run",
+            false => "if it is permanently powered off, run",
         };
-        let said = |blocked| said(blocked, is_held_back, &gone);
+        let said = |blocked| said(blocked, is_held_back, recover, &lost);
         let mut waits: Vec<Wait> = self.blocked.iter().map(said).collect();
         if let Some(controller) = &self.controller {
             waits.extend(controller.waits.clone());
@@ -428,14 +427,23 @@ impl Node {
 
 /// What keeps a node from taking part, and the way out. `is_held_back`: a device could fence the peer, and the operator
 /// has the cluster keep its hands off. `gone`: what to do where the peer does not come back.
-fn said(blocked: &Blocked, is_held_back: bool, gone: &str) -> Wait {
-    let recover = gone.to_owned();
+fn said(blocked: &Blocked, is_held_back: bool, recover: &str, lost: &str) -> Wait {
+    let (recover, lost) = (recover.to_owned(), lost.to_owned());
     match blocked.clone() {
-        Blocked::WaitingForPeer { peer } => Wait::PeerNotSeen { peer, recover },
+        Blocked::WaitingForPeer { peer } => Wait::PeerNotSeen {
+            peer,
+            recover,
+            lost,
+        },
         Blocked::NotEligible { peer, why } if is_held_back => {
             Wait::PeerLostFencingSuspended { peer, why }
         }
-        Blocked::NotEligible { peer, why } => Wait::PeerLost { peer, why, recover },
+        Blocked::NotEligible { peer, why } => Wait::PeerLost {
+            peer,
+            why,
+            recover,
+            lost,
+        },
         Blocked::Departing { peer } => Wait::RemovalUnconfirmed { peer },
         Blocked::DiskHangs { node } => Wait::DiskHung { node },
         Blocked::FencingPeer { peer } => Wait::FencingPeer { peer },
@@ -448,6 +456,7 @@ fn said(blocked: &Blocked, is_held_back: bool, gone: &str) -> Wait {
             failures,
             next,
             recover,
+            lost,
         },
         Blocked::OtherLineage { peer } => Wait::OtherLineage { peer },
         Blocked::Refused { why } => why,

@@ -4,7 +4,7 @@ mod coverage;
 pub mod reported;
 mod topology;
 
-pub use coverage::{Gap, can_prove, gap, gaps};
+pub use coverage::{can_prove, gap, gaps};
 pub use topology::attribute_of;
 
 use std::collections::BTreeMap;

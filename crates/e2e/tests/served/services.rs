@@ -28,7 +28,7 @@ fn an_api_that_answers_late_is_reported() {
         });
         let (host, vhost) = (scene.tiebreaker(), "a$(echo b)`echo c`");
         let script = concat!(
-            include_str!("../../../site/src/services/rabbitmq/scripts.sh"),
+            include_str!("../../../site/src/common/rabbitmq.sh"),
             "broker_tool '' rabbitmqctl add_vhost \"$0\""
         );
         host.run(["bash", "-c", script, vhost]).unwrap();

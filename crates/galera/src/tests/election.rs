@@ -256,7 +256,7 @@ fn the_command_that_is_offered_keeps_what_innodb_has_recovered() {
             stopped_at: None,
         });
         cluster.servers[1].health.recovered = Some(recovered);
-        let fix = cluster.problems("galera").remove(0).fix;
+        let fix = cluster.problems("galera").remove(0).fix.text;
         ["a", "b"].map(|name| fix.contains(&format!("bootstrap {name} ")))
     };
     assert_eq!(offered(at(UUID, 11)), [false, true]);

@@ -134,7 +134,7 @@ fn gives_up(cluster: &Cluster, findings: &Findings) -> bool {
 
 fn problems(cluster: &Cluster) -> Vec<(&'static str, bool)> {
     let all = cluster.problems("galera").into_iter();
-    all.map(|it| (it.code, it.stops_writes)).collect()
+    all.map(|it| (it.code.as_str(), it.is_critical())).collect()
 }
 
 #[test]

@@ -95,7 +95,7 @@ pub type Accounts = BTreeMap<Identity, Account>;
 
 /// What the operator has decided about accounts.
 #[derive(Clone, Default, Serialize, Deserialize)]
-pub struct Wishes {
+pub struct AccountOptions {
     /// Users that are not copied.
     pub skipped: Vec<String>,
     /// The hashes of new passwords, by user.
@@ -105,7 +105,8 @@ pub struct Wishes {
 /// All that decides about the accounts, apart from the accounts themselves.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Rules {
-    pub wishes: Wishes,
+    #[serde(rename = "wishes")]
+    pub account_options: AccountOptions,
     pub databases: Vec<String>,
     pub definers: BTreeSet<Identity>,
     /// The site's users that have privileges on the databases.
@@ -183,7 +184,7 @@ impl Rules {
                     .chars()
                     .all(|it| it.is_ascii_alphanumeric() || "*+/".contains(it))
         };
-        let methods = match self.wishes.hashes.get(user) {
+        let methods = match self.account_options.hashes.get(user) {
             Some(hash) => vec![format!("{NATIVE} USING '{hash}'")],
             None => account
                 .methods
@@ -204,7 +205,10 @@ impl Rules {
 
     /// `present` are the site's own accounts.
     pub fn plan(&self, source: &Accounts, present: &[Identity]) -> Plan {
-        let (mut plan, roles) = (Plan::default(), useful_roles(source, &self.wishes.skipped));
+        let (mut plan, roles) = (
+            Plan::default(),
+            useful_roles(source, &self.account_options.skipped),
+        );
         let has_access =
             |it: &Account| !it.grants.is_empty() || it.roles.iter().any(|it| roles.contains(it));
         let mut users = Vec::from_iter(source.iter().filter(|(id, it)| {
@@ -215,7 +219,7 @@ impl Rules {
             .filter(|it| !it.1.is_role && !it.1.is_locked)
             .map(|it| it.0.clone())
             .collect();
-        users.retain(|it| !self.wishes.skipped.contains(&it.0.user));
+        users.retain(|it| !self.account_options.skipped.contains(&it.0.user));
         users.sort_by_key(|(id, it)| (&id.user, it.is_locked, id.is_local(), id.host != "%"));
         let mut declared = Vec::new();
         for group in users.chunk_by(|a, b| a.0.user == b.0.user) {
@@ -265,10 +269,10 @@ impl Rules {
             }
         }
         let unknown = self
-            .wishes
+            .account_options
             .skipped
             .iter()
-            .chain(self.wishes.hashes.keys())
+            .chain(self.account_options.hashes.keys())
             .filter(|user| source.keys().all(|it| it.user != **user));
         plan.findings.extend(Kind::Note.listing(
             "the source has no such accounts",

@@ -239,7 +239,7 @@ impl JoinDesk {
             .filter(|_| !request.is_witness)
             .and_then(|state| quorate_core::state::devices::gap(state, &NodeName(name.clone())));
         if let Some(gap) = &gap {
-            tracing::warn!("Node {name}: {}. Fix: {}.", gap.why, gap.help);
+            tracing::warn!("Node {name}: {gap}. Fix: {}.", gap.help());
         }
         let reply = JoinReply::Accepted {
             certificate,
@@ -256,7 +256,7 @@ impl JoinDesk {
                 .filter(|_| {
                     state.is_some_and(|state| state.level > quorate_core::base::level::Level::FIRST)
                 })
-                .map(|gap| (gap.why, gap.help)),
+                .map(|gap| (gap.to_string(), gap.help())),
         };
         Ok((name.clone(), reply))
     }

@@ -132,7 +132,7 @@ impl<'s, 'c> Running<'s, 'c> {
                     .update(self.supervisor.call, self.supervisor.process());
             }
             if let Offer::GivenUp(symptom) = offer {
-                (self.supervisor).announce(Notice::WriterMoved, &symptom.explained(&name).1);
+                (self.supervisor).announce(Notice::WriterMoved, &symptom.problem(&name).why);
             }
             self.announce_read_only();
             if limits.permits_lag && cluster.is_managed(&name) {
@@ -209,7 +209,7 @@ impl<'s, 'c> Running<'s, 'c> {
         }
         let answer = match self.try_option("evs.evict=") {
             Some(Ok(())) => Ok(()),
-            Some(Err(SqlError::Refused(reason))) => Err(reason),
+            Some(Err(SqlError::Refused(refusal))) => Err(refusal.message),
             _ => return,
         };
         self.eviction_test = Some((answer, Instant::now()));

@@ -2,5 +2,5 @@
 
 pub mod completion;
 pub mod global;
-pub mod ticker;
+
 pub mod verbs;

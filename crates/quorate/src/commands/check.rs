@@ -21,9 +21,9 @@ use quorate_scheduler::faults::{Depth, matrix_with_progress};
 use quorate_site::file::Site;
 use serde_json::{Value, json};
 
-use crate::cli::ticker::Ticker;
-use crate::host::option_files;
 use crate::site_files::{NewSecrets, SiteFiles};
+use quorate_operations::host::option_files;
+use quorate_operations::ticker::Ticker;
 
 /// Arguments.
 #[derive(Debug, clap::Args)]

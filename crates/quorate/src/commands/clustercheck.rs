@@ -14,7 +14,7 @@ use quorate_ocf::clustercheck::server;
 use quorate_ocf::my_cnf;
 use serde_json::json;
 
-use crate::host::option_files;
+use quorate_operations::host::option_files;
 
 /// Serve a load balancer's health check: 200 if the local Galera server is available, otherwise 503
 /// with the reason.

@@ -1,26 +1,24 @@
 //! `quorate database`.
 
-mod cluster;
 mod definers;
-mod holds;
+
 mod import;
 mod list;
-mod repair;
-mod replace;
+
 mod restore;
-mod service;
 
 use std::path::{Path, PathBuf};
 
 use quorate_backup::archive::Archive;
 use quorate_backup::catalog::stamp;
 use quorate_backup::config::{self, Config, Destination};
-use quorate_backup::{ErrorKind, base, site, size, verify};
+use quorate_backup::{base, site, size, verify};
 use quorate_client::context::Context;
 use quorate_client::error::{Error, ErrorCode, Exit, Result};
 use serde_json::json;
 
-use crate::cli::ticker::Ticker;
+use quorate_operations::database::daemon::{self, Daemon};
+use quorate_operations::database::{failed, read_config, repair, services, with_progress};
 pub use restore::{parse_gtid, portable_target};
 
 /// Arguments.
@@ -65,8 +63,20 @@ enum Action {
     #[command(hide = true)]
     Run {
         #[arg(value_enum)]
-        service: service::Service,
+        service: Service,
     },
+}
+
+#[derive(Debug, Clone, Copy, clap::ValueEnum)]
+enum Service {
+    /// Archive the binary log.
+    Archive,
+    /// Run the scheduled jobs.
+    Jobs,
+    /// Keep binary logs from filling the disk.
+    Guard,
+    /// Serve the destination's directory.
+    Store,
 }
 
 /// Where to read backups, if not at the site's destination.
@@ -114,35 +124,6 @@ impl Source {
     }
 }
 
-fn failed(error: quorate_backup::Error) -> Error {
-    let code = match error.kind {
-        ErrorKind::Damaged => ErrorCode::InvalidFile,
-        ErrorKind::WrongKey => ErrorCode::Credentials,
-        ErrorKind::NotCovered => ErrorCode::NoBackup,
-        ErrorKind::Failed => ErrorCode::ProgramFailed,
-    };
-    Error::new(code, error.message, error.help)
-}
-
-fn read_config(path: &Path) -> Result<Config> {
-    if path.try_exists().is_ok_and(|exists| !exists) {
-        return Err(Error::new(
-            ErrorCode::NoBackup,
-            format!("this host has no backup settings ({})", path.display()),
-            "run this on a database server of a site with [backup]; elsewhere, pass --from and --key-file",
-        ));
-    }
-    config::read(path).map_err(failed)
-}
-
-/// Runs a long step, and shows its stages.
-fn with_progress<T>(
-    step: impl FnOnce(quorate_backup::Progress<'_>) -> quorate_backup::Result<T>,
-) -> Result<T> {
-    let ticker = Ticker::start("reading the destination");
-    step(&|stage| ticker.stage(stage)).map_err(failed)
-}
-
 /// Runs it.
 pub fn run(args: Args, context: &Context) -> Result {
     if context.remote.is_some() {
@@ -162,13 +143,22 @@ pub fn run(args: Args, context: &Context) -> Result {
             check(&source.open(&args.config)?, live.as_ref(), context)
         }
         Action::Restore(restore) => restore::run(&restore, &args.config, context),
-        Action::Acknowledge => cluster::acknowledge(context),
-        Action::Claim => cluster::claim(&Source::default().open(&args.config)?, context),
+        Action::Acknowledge => daemon::acknowledge(context),
+        Action::Claim => daemon::claim(&Source::default().open(&args.config)?, context),
         Action::Import(import) => import::run(import, &args.config, context),
         Action::Cutover => import::cut_over(&args.config, context),
         Action::Repair => repair::run(&args.config, context),
         Action::RepairDefiners(repair) => definers::run(&repair, &args.config, context),
-        Action::Run { service } => service::run(service, &args.config, context),
+        Action::Run { service } => {
+            let ended = match service {
+                Service::Archive => services::archive(&read_config(&args.config)?, context),
+                Service::Jobs => services::jobs(&read_config(&args.config)?, context),
+                Service::Guard => quorate_backup::guard::run(&read_config(&args.config)?),
+                Service::Store => config::read(&args.config)
+                    .and_then(|settings| quorate_backup::store::serve(&settings)),
+            };
+            ended.map(|()| Exit::Done).map_err(failed)
+        }
     }
 }
 
@@ -182,7 +172,7 @@ fn backup(config: &Config, context: &Context) -> Result {
 
 fn take_base(config: &Config, context: &Context) -> Result<serde_json::Value> {
     let archive = Archive::open(&config.destination, &config.key_file).map_err(failed)?;
-    cluster::Daemon::new(context)
+    Daemon::new(context)
         .require_owner(&archive)
         .map_err(failed)?;
     let base = with_progress(|progress| base::take(config, &archive, progress))?;
@@ -218,7 +208,7 @@ fn check(archive: &Archive, live: Option<&Config>, context: &Context) -> Result 
     }
     let test = live.map(|config| {
         with_progress(|progress| {
-            cluster::Daemon::new(context).require_owner(archive)?;
+            Daemon::new(context).require_owner(archive)?;
             verify::restore_test(config, archive, progress)
         })
     });

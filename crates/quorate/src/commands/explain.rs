@@ -8,7 +8,7 @@ use quorate_client::explain::{self, Question};
 use quorate_client::{clock, inputs};
 use quorate_scheduler::event::FORMS;
 
-use crate::cli::ticker::Ticker;
+use quorate_operations::ticker::Ticker;
 
 /// Arguments.
 #[derive(Debug, clap::Args)]

@@ -1,7 +1,5 @@
 //! `quorate fence NODE`, `fence confirm NODE`, `fence check [NODE]`.
 
-mod check;
-
 use std::time::Duration;
 
 use quorate_client::configure::{Impact, confirm_effect};
@@ -13,6 +11,7 @@ use quorate_client::power;
 use quorate_core::api::admin::{FenceAction, Request};
 use quorate_core::base::ids::NodeName;
 use quorate_core::state::facts::member_named;
+use quorate_operations::fence_check::{self, Checked};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -59,12 +58,18 @@ pub fn run(args: Args, context: &Context) -> Result {
     }
     match (args.what.as_str(), args.node) {
         ("confirm", Some(node)) => confirm(context, node, args.force),
-        ("check", node) => check::run(
-            context,
-            node,
-            args.reset,
-            Duration::from_secs(args.back_within),
-        ),
+        ("check", node) => {
+            let (is_single, patience) = (node.is_some(), Duration::from_secs(args.back_within));
+            let all = fence_check::run(context, node, args.reset, patience)?;
+            let is_good = all.iter().all(Checked::is_good);
+            let nodes = Vec::from_iter(all.iter().map(Checked::json));
+            match nodes.as_slice() {
+                _ if !context.json => {}
+                [one] if is_single => println!("{one}"),
+                _ => println!("{}", serde_json::json!({"nodes": nodes, "good": is_good})),
+            }
+            Ok(if is_good { Exit::Done } else { Exit::Attention })
+        }
         ("confirm", None) => Err(Error::new(
             ErrorCode::Usage,
             "`fence confirm` requires a node",

@@ -41,7 +41,6 @@ pub mod move_;
 pub mod online;
 pub mod plan;
 pub mod property;
-mod ready;
 pub mod reboot;
 pub mod recover;
 pub mod remove;

@@ -67,12 +67,12 @@ fn serve(args: Args) -> Result {
             Vec::from_iter(others).join(" ")
         ));
     }
-    crate::host::host_facts::keep_told(
+    quorate_operations::host::host_facts::keep_told(
         options.paths.socket(),
         options.paths.node_config(),
         used_devices,
     );
-    crate::host::incidents::keep_closing(options.paths.socket());
+    quorate_operations::host::incidents::keep_closing(options.paths.socket());
     let begun = Instant::now();
     let ended = daemon::run(&options);
     let is_clean = ended.as_ref().is_ok_and(|ending| ending.is_clean);

@@ -2,14 +2,14 @@
 
 use std::io::IsTerminal;
 
-use quorate_client::configure::{Current, Impact, confirm_shown};
+use quorate_client::configure::{Current, confirm_shown};
 use quorate_client::connection::{self, who};
 use quorate_client::context::Context;
 use quorate_client::error::Result;
 use quorate_core::api::admin::{Lifetime, Request, Switch};
 use quorate_core::base::ids::NodeName;
-use quorate_core::state::devices;
 use quorate_core::state::facts::member_named;
+use quorate_operations::readiness::standby_effect;
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -47,8 +47,8 @@ fn warn(context: &Context, node: &NodeName) -> Result<()> {
     let Some(member) = member_named(&current.state, &node.0) else {
         return Ok(());
     };
-    let (effect, is_harmful) = effect_of(&current, member);
-    if !is_harmful {
+    let (effect, obstacle) = standby_effect(&current, member);
+    if obstacle.is_none() {
         return Ok(());
     }
     eprint!("{effect}");
@@ -57,26 +57,6 @@ fn warn(context: &Context, node: &NodeName) -> Result<()> {
     }
     let question = format!("{member} will be put in standby.");
     confirm_shown(context, effect, &question, |now| {
-        Ok(effect_of(now, member).0)
+        Ok(standby_effect(now, member).0)
     })
-}
-
-/// The effect as lines for the operator, and whether a service is left without a node or its majority.
-pub(super) fn effect_of(current: &Current, member: &NodeName) -> (String, bool) {
-    let mut state = current.state.clone();
-    if let Some(status) = state.nodes.get_mut(member) {
-        let standby = ("standby".to_owned(), "on".to_owned());
-        status.permanent.extend([standby]);
-    }
-    let impact = Impact::after(current, state);
-    let mut ended = impact.ended.clone();
-    // That of two servers one cannot be fenced by the other's device meanwhile is what standby is like.
-    let devices = devices::all(&current.state.configuration);
-    ended.retain(|name| devices.iter().all(|device| device.id != *name));
-    let mut text = impact.text();
-    if !ended.is_empty() {
-        let names = ended.join(", ");
-        text += &format!("With {member} in standby, no node can run {names}.\n");
-    }
-    (text, !ended.is_empty() || !impact.objections.is_empty())
 }

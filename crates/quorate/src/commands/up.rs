@@ -8,7 +8,7 @@ use std::time::Instant;
 use quorate_client::configure::read_backup;
 use quorate_client::context::Context;
 use quorate_client::error::{Error, ErrorCode, Exit, Result};
-use quorate_site::up::{Change, Operator, Options, Progress, up};
+use quorate_site::up::{Change, Mode, Operator, Options, Progress, plan_text, up};
 use quorate_site::{Port, firewall};
 use serde_json::json;
 
@@ -22,9 +22,12 @@ const PROGRESS_WIDTH: usize = 60;
 pub struct Args {
     /// The site file, as written by `quorate blueprint` or `quorate import`.
     site: PathBuf,
-    /// Show the differences and the restarts, and change nothing.
+    /// Show a summary, the steps and the differences in existing files, and change nothing.
     #[arg(long)]
     plan: bool,
+    /// With --plan, also show the content of new files.
+    #[arg(long, requires = "plan")]
+    files: bool,
     /// Take over from a running Pacemaker cluster without restarting its resources. If that fails, Pacemaker is put back.
     #[arg(long)]
     adopt: bool,
@@ -74,7 +77,7 @@ pub fn run(args: Args, context: &Context) -> Result {
     })?;
     let options = Options {
         access: args.access.into(),
-        is_plan: args.plan,
+        mode: if args.plan { Mode::Plan } else { Mode::Apply },
         adopts: args.adopt,
         imported,
         format: args.format,
@@ -84,7 +87,7 @@ pub fn run(args: Args, context: &Context) -> Result {
             skipped: args.skip.iter().map(ToString::to_string).collect(),
         }),
         upgrades: args.upgrade,
-        insists: args.force,
+        is_forced: args.force,
         awaits_import: args.before_import,
         by: format!(
             "{}:{}",
@@ -99,6 +102,7 @@ pub fn run(args: Args, context: &Context) -> Result {
     let terminal = Terminal {
         context,
         begun: Instant::now(),
+        shows_new_files: args.files,
         host_width: files.site.hosts.keys().map(String::len).max().unwrap_or(0),
         turn: Mutex::new(false),
     };
@@ -164,6 +168,7 @@ fn port_table(ports: &[Port], has_firewall: bool) -> String {
 struct Terminal<'a> {
     context: &'a Context,
     begun: Instant,
+    shows_new_files: bool,
     host_width: usize,
     /// Hosts are worked on in parallel, and a question must not be interrupted by progress.
     /// It is true while the last line is one that the next replaces.
@@ -209,9 +214,8 @@ impl Operator for Terminal<'_> {
                 }
                 return;
             }
-            Progress::Changing => format!("{summary} ..."),
+            Progress::Changing | Progress::Planned => format!("{summary} ..."),
             Progress::Changed => format!("changed ({seconds:.1} s)"),
-            Progress::Planned => format!("PLANNED: {summary}"),
             Progress::Waiting => format!("waiting: {summary:.100}"),
         };
         let (elapsed, width) = (self.begun.elapsed().as_secs(), self.host_width);
@@ -220,14 +224,16 @@ impl Operator for Terminal<'_> {
             elapsed / 60,
             elapsed % 60
         );
-        if progress == Progress::Planned {
-            let question = change
-                .question
+    }
+
+    fn show_plan(&self, changes: &[Change]) {
+        if self.context.json {
+            changes
                 .iter()
-                .map(|text| format!("needs confirmation: {text}"));
-            for line in change.diff.lines().map(str::to_owned).chain(question) {
-                println!("         {line}");
-            }
+                .for_each(|change| self.show(Progress::Planned, change));
+        } else {
+            let _turn = self.begin_line();
+            print!("{}", plan_text(changes, self.shows_new_files));
         }
     }
 

@@ -195,7 +195,7 @@ impl<'a> Trial<'a> {
                 .map(|it| {
                     (
                         format!("{}: {}", it.what, it.reason.text),
-                        it.way_out.clone(),
+                        it.way_out.text.clone(),
                     )
                 })
                 .collect(),
@@ -338,7 +338,7 @@ impl<'a> Trial<'a> {
                     "{} not on {}: {}",
                     verdict.primitive, on.node, on.reason.text
                 );
-                (why, on.way_out.unwrap_or_default())
+                (why, on.way_out.unwrap_or_default().text)
             }));
         }
         lines

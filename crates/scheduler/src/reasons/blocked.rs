@@ -1,5 +1,7 @@
 //! What waits for an operator.
 
+use quorate_problem::fix;
+
 use super::{Advice, Code, Reasons, because, plain};
 use crate::observe::Presence;
 use crate::plan::Blocked;
@@ -63,7 +65,7 @@ impl Reasons<'_> {
             (true, true) => (Code::NoQuorum, "the cluster has no quorum", REGAIN_QUORUM),
         };
         let reason = plain(code, format!("it cannot be fenced: {obstacle}"));
-        let fix = format!("{fix}, or power {name} off and run: quorate fence confirm {name}");
+        let fix = fix!("{fix}, or power {name} off and run {}", LastResort "quorate fence confirm {name}");
         Some((self.unclean(node).joined(", and ", reason).with_fix(fix)).about(name))
     }
 
@@ -132,13 +134,13 @@ impl Reasons<'_> {
                 format!("{name} is set: {effect}"),
                 self.lines().option(name),
             );
-            all.push(reason.with_fix(format!("quorate property {name}=false")));
+            all.push(reason.with_command(format!("quorate property {name}=false")));
         }
         all.into_iter().map(|it| it.about("the cluster")).collect()
     }
 
     pub(super) fn no_fence_device(&self) -> Advice {
         plain(Code::NoFenceDevice, "fencing is enabled and no fence device is configured, so no resource is started or stopped")
-            .with_fix("configure a fence device, or accept the risk: quorate property stonith-enabled=false")
+            .with_fix(fix!("configure a fence device, or accept the risk with {}", LastResort "quorate property stonith-enabled=false"))
     }
 }

@@ -22,21 +22,21 @@ impl Reasons<'_> {
                 self.unit(unit)
             );
             plain(Code::NodeStandbyOnFail, text)
-                .with_fix(format!("quorate cleanup {}", self.primitive(unit)))
+                .with_command(format!("quorate cleanup {}", self.primitive(unit)))
         } else if state.standby {
             because(
                 Code::NodeStandby,
                 format!("{subject} is in standby"),
                 line("standby"),
             )
-            .with_fix(format!("quorate online {name}"))
+            .with_command(format!("quorate online {name}"))
         } else if state.maintenance {
             because(
                 Code::NodeMaintenance,
                 format!("{subject} is in maintenance"),
                 line("maintenance"),
             )
-            .with_fix(format!("quorate maintenance off {name}"))
+            .with_command(format!("quorate maintenance off {name}"))
         } else if state.shutdown.is_some() {
             plain(
                 Code::NodeShuttingDown,

@@ -1,5 +1,7 @@
 //! The terms of a score sheet.
 
+use quorate_problem::fix;
+
 use super::{Advice, Code, Reasons, because, constraint, plain};
 use crate::observe::BanCause;
 use crate::place::Cause;
@@ -88,7 +90,7 @@ impl Reasons<'_> {
                     "stop-all-resources is set",
                     "stop-all-resources",
                 )
-                .with_fix("quorate property stop-all-resources=false");
+                .with_command("quorate property stop-all-resources=false");
             }
             Cause::Ticket(at) => {
                 let (id, ticket) = (&catalog.tickets[at].id, &catalog.tickets[at].ticket);
@@ -97,7 +99,7 @@ impl Reasons<'_> {
                     format!("ticket {ticket} is not granted"),
                     constraint(id),
                 )
-                .with_fix(format!("crm_ticket --ticket {ticket} --grant"));
+                .with_command(format!("crm_ticket --ticket {ticket} --grant"));
             }
             Cause::Lock => {
                 let lock = self.observed.unit(unit).lock;
@@ -176,7 +178,7 @@ impl Reasons<'_> {
             format!("its target-role is {}", role.name()),
             line,
         )
-        .with_fix(fix)
+        .with_command(fix)
     }
 
     pub(super) fn no_quorum(&self) -> Reason {
@@ -205,16 +207,16 @@ impl Reasons<'_> {
                 text,
                 self.meta_line(unit, "multiple-active"),
             )
-            .with_fix(format!(
-                "stop it on all nodes but one, then run: quorate cleanup {id}"
-            ))
+            .with_fix(
+                fix!("stop it on all nodes but one, then run {}", Repair "quorate cleanup {id}"),
+            )
         } else if state.blocked {
             (self.failure(unit, None))
                 .joined(
                     ", ",
                     plain(Code::FailureBlocks, "and the cluster may not recover it"),
                 )
-                .with_fix(format!("fix the cause, then run: quorate cleanup {id}"))
+                .with_fix(fix!("fix the cause, then run {}", Repair "quorate cleanup {id}"))
         } else if cluster.maintenance {
             let line = self.lines().option("maintenance-mode");
             because(
@@ -222,7 +224,7 @@ impl Reasons<'_> {
                 "the cluster is in maintenance",
                 line,
             )
-            .with_fix("quorate maintenance off")
+            .with_command("quorate maintenance off")
         } else if spec.maintenance {
             let line = self.meta_line(unit, "maintenance");
             let owner = owner_of(line.as_ref()).unwrap_or(id);
@@ -232,14 +234,14 @@ impl Reasons<'_> {
                 format!("{name} is in maintenance"),
                 line,
             )
-            .with_fix(fix)
+            .with_command(fix)
         } else if !spec.managed {
             let line = self.meta_line(unit, "is-managed");
             let fix = format!(
                 "crm resource manage {}",
                 owner_of(line.as_ref()).unwrap_or(id)
             );
-            because(Code::Unmanaged, format!("{name} is unmanaged"), line).with_fix(fix)
+            because(Code::Unmanaged, format!("{name} is unmanaged"), line).with_command(fix)
         } else if let Some(node) = nodes.find(|it| self.observed.node(*it).maintenance) {
             let node = self.node(node);
             let text = format!("{name} runs on {node}, which is in maintenance");
@@ -248,7 +250,7 @@ impl Reasons<'_> {
                 text,
                 self.lines().node(node, "maintenance"),
             )
-            .with_fix(format!("quorate maintenance off {node}"))
+            .with_command(format!("quorate maintenance off {node}"))
         } else if cluster.fencing && !cluster.has_fence_device {
             self.no_fence_device()
         } else {
@@ -263,7 +265,7 @@ impl Reasons<'_> {
         let ban = here.or_else(|| bans.iter().find(|ban| ban.everywhere));
         let fix = format!("quorate cleanup {}", self.primitive(unit));
         let Some(ban) = ban else {
-            return self.failure(unit, node).with_fix(fix);
+            return self.failure(unit, node).with_command(fix);
         };
         let on = self.node(ban.node);
         let reason = match ban.cause {
@@ -303,7 +305,7 @@ impl Reasons<'_> {
                 format!("the node behind {name} is shutting down"),
             ),
         };
-        let mut advice = reason.with_fix(fix);
+        let mut advice = reason.with_command(fix);
         let fact = Source::Fact(format!("a failure of {name} on {on}"));
         advice.reason.because_of.push(fact);
         advice

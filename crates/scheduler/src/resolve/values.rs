@@ -59,12 +59,6 @@ impl Values {
             .or_else(|| self.get(name))
     }
 
-    /// Whether any value depends on the node.
-    #[must_use]
-    pub fn varies(&self) -> bool {
-        !self.layers.is_empty()
-    }
-
     pub(super) fn into_fixed(self) -> Attributes {
         self.fixed
     }

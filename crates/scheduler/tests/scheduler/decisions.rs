@@ -136,7 +136,7 @@ fn without_a_device_nothing_starts_and_the_plan_says_why() {
     assert!(
         plan.blocked
             .iter()
-            .any(|b| b.what == "a" && !b.way_out.is_empty())
+            .any(|b| b.what == "a" && !b.way_out.text.is_empty())
     );
 }
 

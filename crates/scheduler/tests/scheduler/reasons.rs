@@ -194,7 +194,7 @@ fn a_threshold_names_its_line_and_the_way_out() {
         a.reason.because_of[0].to_string(),
         "migration-threshold of db"
     );
-    assert_eq!(a.way_out.as_deref(), Some("quorate cleanup db"));
+    assert_eq!(a.way_out.as_ref().unwrap().text, "quorate cleanup db");
     assert_eq!(verdict.nodes[0].node, "b");
     assert_eq!(verdict.nodes[0].standing, Standing::Chosen);
 }

@@ -2,9 +2,10 @@
 
 use serde_json::json;
 
+use crate::common::mariadb;
 use crate::file::{Site, in_url};
 use crate::secrets::Secrets;
-use crate::services::{mariadb, security};
+use crate::services::security;
 use crate::steps::files::File;
 use crate::template::{Format, fill};
 

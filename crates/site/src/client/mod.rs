@@ -2,13 +2,16 @@
 
 mod account;
 
+use crate::common::security::TRUSTED_FILE;
+use crate::common::{mariadb, rabbitmq};
 use crate::file::Site;
 use crate::secrets::Secrets;
 use crate::services::openstack::files::{databases, settings_file, tls_workaround, unit_defaults};
-use crate::services::{keystone, mariadb, nova, rabbitmq, security};
+use crate::services::openstack::{keystone, nova};
+use crate::services::security;
 use crate::steps::files::File;
 use crate::template::template;
-use crate::{Problem, Result};
+use crate::{Error, Result};
 
 /// Where Kolla's Debian and Ubuntu containers have the CAs that they were given.
 const KOLLA_TRUSTED: &str = "/etc/ssl/certs/ca-certificates.crt";
@@ -17,7 +20,7 @@ const KOLLA_TRUSTED: &str = "/etc/ssl/certs/ca-certificates.crt";
 pub fn files(site: &Site, secrets: &Secrets) -> Result<Vec<File>> {
     if !site.kind().has_services() {
         let help = "leave out --client";
-        return Err(Problem::input("the site has no database", help));
+        return Err(Error::input("the site has no database", help));
     }
     let private = |path: &str, text: &str| File::verbatim(path, text).with_mode(0o600);
     let trusted = security::trusted_file(&security::authorities::trusted(secrets));
@@ -67,7 +70,7 @@ pub fn files(site: &Site, secrets: &Secrets) -> Result<Vec<File>> {
         "accounts": Vec::from_iter(deployed.map(account)),
     });
     files.push(private("kolla/quorate.yml", &kolla));
-    let in_containers = messaging.replace(security::TRUSTED_FILE, KOLLA_TRUSTED);
+    let in_containers = messaging.replace(TRUSTED_FILE, KOLLA_TRUSTED);
     files.push(private("kolla/config/global.conf", &in_containers));
     Ok(files)
 }

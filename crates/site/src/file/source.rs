@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::setting_text;
-use crate::{Problem, Result, line_number};
+use crate::{Error, Result, line_number};
 
 /// The file's text, for errors that name a line.
 pub struct Source<'a> {
@@ -12,12 +12,12 @@ pub struct Source<'a> {
 }
 
 impl Source<'_> {
-    pub fn problem_at(&self, offset: usize, message: &str, help: &str) -> Problem {
+    pub fn problem_at(&self, offset: usize, message: &str, help: &str) -> Error {
         let number = line_number(self.text, offset);
         let line = self.text.lines().nth(number - 1).unwrap_or_default();
         let line: String = line.chars().take(160).collect();
         let message = format!("{}:{number}: {message}\n  {number} | {line}", self.name);
-        Problem::input(message, help)
+        Error::input(message, help)
     }
 
     /// Where the key is, or else the nearest table that would contain it.

@@ -56,10 +56,6 @@ is_marked() {
     [ -e "$STATE/$1" ]
 }
 
-restore_mark() {
-    is_marked "$1" || mark "$1"
-}
-
 unmark() {
     rm -f "$STATE/$1"
 }

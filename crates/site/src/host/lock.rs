@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use super::Connected;
 use super::remote::{MARKER, SCRIPTS_LOCK, spawn};
-use crate::{Problem, Result};
+use crate::{Error, Result};
 
 const RENEW_EVERY: Duration = Duration::from_secs(10);
 
@@ -60,7 +60,7 @@ impl Lock {
             let _ = child.wait();
         });
         match answer.strip_prefix("held ") {
-            Some(other) => Err(Problem::failed(
+            Some(other) => Err(Error::diagnosed(
                 format!("another `quorate up` is running: {other}"),
                 "wait until it has ended, and get its site file first",
             )),
@@ -68,7 +68,7 @@ impl Lock {
                 _running: running,
                 renewal,
             }),
-            None => Err(Problem::failed(
+            None => Err(Error::diagnosed(
                 format!("{host}: cannot take the lock in /run"),
                 "log in as root, or pass --sudo",
             )),

@@ -10,7 +10,7 @@ use quorate_shell::Transport;
 
 use super::locked;
 use super::session::{Answer, Session};
-use crate::{Problem, Result};
+use crate::{Error, Result};
 
 /// Each script shares this lock, so that the next run can wait for one that has outlived an interrupted run.
 pub(super) const SCRIPTS_LOCK: &str = "/run/quorate-site.lock";
@@ -50,14 +50,14 @@ impl Remote {
     pub fn new(access: Access) -> Result<Self> {
         if access.via.as_ref().is_some_and(|via| via.trim().is_empty()) {
             let help = "give a command such as 'ssh root@{node}'";
-            return Err(Problem::input("--via is empty", help));
+            return Err(Error::input("--via is empty", help));
         }
         // Directly under /tmp, because the path of a socket must be short.
         let sockets = tempfile::Builder::new()
             .prefix("quorate-")
             .tempdir_in("/tmp");
         let sockets = sockets
-            .map_err(|e| Problem::failed(format!("cannot create a directory in /tmp: {e}"), ""))?;
+            .map_err(|e| Error::failed(format!("cannot create a directory in /tmp: {e}")))?;
         Ok(Self {
             access,
             sockets,
@@ -168,7 +168,7 @@ impl Remote {
         let Some(answer) = session.run(&LOCKED_SHELL, script) else {
             return self
                 .finish(destination, session.into_child())
-                .and(Err(Problem::failed("the connection has ended", "")));
+                .and(Err(Error::failed("the connection has ended")));
         };
         locked(&self.idle)
             .entry(host.to_owned())
@@ -196,7 +196,7 @@ impl Remote {
     fn finish(&self, destination: &str, child: Child) -> Result<String> {
         let ended = child
             .wait_with_output()
-            .map_err(|error| Problem::failed(error.to_string(), ""))?;
+            .map_err(|error| Error::failed(error.to_string()))?;
         let [output, errors] =
             [ended.stdout, ended.stderr].map(|it| String::from_utf8_lossy(&it).into_owned());
         self.judge(
@@ -224,13 +224,13 @@ impl Remote {
                 }),
             last => last,
         };
-        let help = match (answer.code, &self.access.via) {
-            (Some(SSH_FAILED), None) => {
-                format!("check that `ssh {destination} true` works without a prompt")
-            }
-            _ => String::new(),
-        };
-        Err(Problem::failed(message, help))
+        Err(match (answer.code, &self.access.via) {
+            (Some(SSH_FAILED), None) => Error::diagnosed(
+                message,
+                format!("check that `ssh {destination} true` works without a prompt"),
+            ),
+            _ => Error::failed(message),
+        })
     }
 }
 
@@ -238,7 +238,7 @@ pub(super) fn spawn(command: &mut Command) -> Result<Child> {
     command.spawn().map_err(|error| {
         let program = command.get_program().display();
         let help = "install the OpenSSH client, or name another command with --via";
-        Problem::failed(format!("cannot run `{program}`: {error}"), help)
+        Error::diagnosed(format!("cannot run `{program}`: {error}"), help)
     })
 }
 

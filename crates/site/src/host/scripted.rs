@@ -6,7 +6,7 @@ use super::{Hosts, Script};
 use crate::file::Site;
 use crate::secrets::Secrets;
 use crate::steps::{Change, Operator, Progress, Run};
-use crate::{Problem, Result};
+use crate::{Error, Result};
 
 /// A call is a line such as `c1: holds is_marked database`. Rules and assertions name a part of it.
 #[derive(Default)]
@@ -34,7 +34,7 @@ impl Scripted {
     }
 
     pub fn failing(self, call: &str, message: &str) -> Self {
-        self.with(call, Err(Problem::failed(message, "")))
+        self.with(call, Err(Error::failed(message)))
     }
 
     /// The following rules apply only once this call has been made.

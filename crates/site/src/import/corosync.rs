@@ -1,6 +1,6 @@
 //! Reads `corosync.conf`: nested sections of `key: value` lines.
 
-use crate::{Problem, Result};
+use crate::{Error, Result};
 
 /// Sections that are never inside another. One of them therefore closes whatever a pasted file has left open.
 const TOP_LEVEL: [&str; 11] = [
@@ -24,9 +24,9 @@ pub struct Setting {
 pub fn parse(name: &str, text: &str) -> Result<Vec<Setting>> {
     let (mut settings, mut open, mut sections) = (Vec::new(), Vec::<(String, usize)>::new(), 0);
     for (line, content) in (1..).zip(text.lines()) {
-        let problem = |what: &str| {
+        let error = |what: &str| {
             let help = "give the file that Corosync reads, usually /etc/corosync/corosync.conf";
-            Problem::input(format!("{name}:{line}: {what}"), help)
+            Error::input(format!("{name}:{line}: {what}"), help)
         };
         let content = content.split('#').next().unwrap_or_default();
         for piece in content.split_inclusive(['{', '}']).map(str::trim) {
@@ -35,7 +35,7 @@ pub fn parse(name: &str, text: &str) -> Result<Vec<Setting>> {
                     open.clear();
                 }
                 if open.len() == DEPTH_MAX {
-                    return Err(problem("the sections are nested too deeply"));
+                    return Err(error("the sections are nested too deeply"));
                 }
                 sections += 1;
                 open.push((section.to_owned(), sections));
@@ -54,10 +54,10 @@ pub fn parse(name: &str, text: &str) -> Result<Vec<Setting>> {
                     section: open.last().map_or(0, |(_, number)| *number),
                 });
             } else if !pair.is_empty() {
-                return Err(problem("expected `key: value`, `section {` or `}`"));
+                return Err(error("expected `key: value`, `section {` or `}`"));
             }
             if piece.ends_with('}') && open.pop().is_none() {
-                return Err(problem("this `}` closes no section"));
+                return Err(error("this `}` closes no section"));
             }
         }
     }
@@ -66,7 +66,7 @@ pub fn parse(name: &str, text: &str) -> Result<Vec<Setting>> {
         .any(|setting| setting.path.starts_with("totem."))
     {
         true => Ok(settings),
-        false => Err(Problem::input(
+        false => Err(Error::input(
             format!("{name} has no `totem` section"),
             "give Corosync's configuration file",
         )),

@@ -6,7 +6,7 @@ use std::net::IpAddr;
 use quorate_model::cib::{Configuration, Constraint, Node, Rule, RulePart};
 
 use super::corosync::Setting;
-use crate::{Problem, Result};
+use crate::{Error, Result};
 
 /// The cluster's nodes.
 pub struct Members {
@@ -43,11 +43,11 @@ pub fn members(file: &str, settings: &[Setting], configuration: &Configuration) 
                 "{file}: the node at {} has no name, and no node of the configuration has its ID",
                 node.links.join(", ")
             );
-            return Err(Problem::input(what, help));
+            return Err(Error::input(what, help));
         };
         if hosts.insert(name.clone(), node.links).is_some() {
             let what = format!("{file}: two nodes have the name `{name}`");
-            return Err(Problem::input(what, help));
+            return Err(Error::input(what, help));
         }
     }
     let is_listed = |node: &&Node| hosts.keys().any(|it| it.eq_ignore_ascii_case(&node.uname));
@@ -56,7 +56,7 @@ pub fn members(file: &str, settings: &[Setting], configuration: &Configuration) 
     let is_configured = |host: &&String| nodes.iter().any(|it| it.uname.eq_ignore_ascii_case(host));
     // These could be one machine under two names, and dropping the configuration's would drop its constraints.
     if let (Some(new), Some(old)) = (hosts.keys().find(|it| !is_configured(it)), retired.first()) {
-        return Err(Problem::input(
+        return Err(Error::input(
             format!("only {file} has the node `{new}`, and only the configuration has `{old}`"),
             format!(
                 "if they are one machine, {help}; otherwise run `crm_node --force --remove {old}`"

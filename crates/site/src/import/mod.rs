@@ -12,7 +12,7 @@ use quorate_model::truth::parse_bool;
 use serde::Serialize;
 
 use crate::template::template;
-use crate::{Problem, Result};
+use crate::{Error, Result};
 use corosync::Setting;
 
 /// Where a node has Corosync's configuration.
@@ -131,7 +131,7 @@ pub fn site(
     let number = |path: &str, default: u64| match find(path) {
         None => Ok(default),
         Some(setting) => setting.value.parse::<u32>().map(u64::from).map_err(|_| {
-            Problem::input(
+            Error::input(
                 format!("{name}:{}: `{path}` is not a number", setting.line),
                 "give milliseconds",
             )
@@ -147,7 +147,7 @@ pub fn site(
     if hosts.is_empty() {
         let help =
             "give a configuration with `node` statements, or a Corosync file with a `nodelist`";
-        return Err(Problem::input("neither file names a node", help));
+        return Err(Error::input("neither file names a node", help));
     }
     let witness = find("quorum.device.net.host").map(|setting| &setting.value);
     let mut kept = document.configuration().clone();
@@ -352,8 +352,8 @@ mod tests {
             "totem {\n token: soon\n}",
             "totem { token: 1 }\n}",
         ] {
-            let problem = site("c", text, "node a", "", "cluster.crm").unwrap_err();
-            assert!(problem.message.starts_with("c:2:"), "{problem:?}");
+            let error = site("c", text, "node a", "", "cluster.crm").unwrap_err();
+            assert!(error.message.starts_with("c:2:"), "{error:?}");
         }
     }
 }

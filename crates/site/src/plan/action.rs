@@ -2,17 +2,26 @@
 
 use super::record::Place;
 
-/// The steps of a service, in their order. `Service` describes each.
+/// The steps of a service, in their order. Each names what is in place when it begins.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Phase {
+    /// The packages and Quorate. The hosts still have their earlier files.
     BeforeFiles,
+    /// The files. New hosts have not joined yet; the cluster starts services on them as soon as they do.
     Prepare,
+    /// All hosts are members. The configuration has not been applied yet.
     Joined,
+    /// The configuration. No step may wait for another service, which may need the change in order to start.
     Refresh,
+    /// The same. The service waits until its members are the site's hosts, and nothing restarts before that.
     Settle,
+    /// The database. These steps run beside other services' steps.
     Tables,
+    /// The services that it needs. It provides what its new files refer to, such as accounts.
     Start,
+    /// It runs with its current files. It waits until it is served, and completes its set-up.
     Complete,
+    /// All services are ready, and use their current files.
     Finish,
 }
 

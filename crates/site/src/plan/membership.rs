@@ -3,7 +3,7 @@
 use super::record::Place;
 use super::{Action, Observed, Plan};
 use crate::file::Site;
-use crate::{Problem, Result};
+use crate::{Error, Result};
 
 /// The members that are not in the site, or whose hosts were reinstalled.
 pub fn leaving<'a>(site: &Site, seen: &'a Observed) -> Vec<&'a String> {
@@ -84,7 +84,7 @@ impl Plan {
             for (name, service) in &mut replicas {
                 if let Some(why) = service.objection(&[host]) {
                     let help = "add the new hosts in one run and remove the old ones in the next, when `quorate status` shows no problem";
-                    return Err(Problem::failed(
+                    return Err(Error::diagnosed(
                         format!("{host} cannot be removed now: {name} {why}"),
                         help,
                     ));

@@ -10,10 +10,10 @@ mod tests;
 
 use std::collections::BTreeMap;
 
-use quorate_model::services::replicas::Replicas;
+use quorate_model::services::replicas::{Objection, Replicas};
 
 pub use action::{Action, Phase, Task};
-pub use observed::{Member, Names, Observed, Outline, Replication};
+pub use observed::{Drained, Instance, Mark, Member, Names, Observed, Outline, Replication};
 pub use refusals::stale_files;
 
 use crate::Result;
@@ -27,8 +27,8 @@ pub struct Plan {
     pub stages: Vec<Vec<Action>>,
     /// What is interrupted, removed or left behind, apart from what the tasks have found.
     pub consequences: Vec<String>,
-    /// Restarts that must wait for a later run, by unit and host, with the reason.
-    pub deferred: BTreeMap<(String, String), String>,
+    /// Restarts that must wait for a later run, with the reason.
+    pub deferred: BTreeMap<Instance, Objection>,
     /// Clients will fail between two steps.
     pub interrupts: bool,
 }
@@ -131,15 +131,13 @@ impl Plan {
             Replication::Majority => (site.brokers(), site.brokers()),
             Replication::Single | Replication::Background => Default::default(),
         };
-        let replicas = Replicas {
-            voters: voters.into_iter().map(str::to_owned).collect(),
-            working: hosts
-                .into_iter()
-                .filter(|it| seen.serves(it))
-                .map(str::to_owned)
-                .collect(),
-        };
-        let mut due = Vec::from_iter(seen.due.iter().filter(|it| it.0 == *unit).map(|it| &it.1));
+        let replicas = Replicas::new(voters, hosts.into_iter().filter(|host| seen.serves(host)));
+        let mut due = Vec::from_iter(
+            seen.due
+                .iter()
+                .filter(|due| due.unit == *unit)
+                .map(|due| &due.host),
+        );
         // A broken instance comes first, and the writer moves only once.
         due.sort_by_key(|host| {
             (
@@ -151,7 +149,7 @@ impl Plan {
         });
         for host in due {
             if let Some(why) = replicas.objection(&[host]) {
-                self.deferred.insert((unit.clone(), host.clone()), why);
+                self.deferred.insert(Instance::new(unit, host), why);
                 continue;
             }
             if *replication == Replication::Single {

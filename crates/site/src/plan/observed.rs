@@ -37,6 +37,37 @@ pub struct Member {
     pub is_witness: bool,
 }
 
+/// A unit on one host.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Instance {
+    pub unit: String,
+    pub host: String,
+}
+
+impl Instance {
+    pub fn new(unit: &str, host: &str) -> Self {
+        Self {
+            unit: unit.to_owned(),
+            host: host.to_owned(),
+        }
+    }
+}
+
+/// A fact that a host records.
+#[derive(Debug, Clone)]
+pub struct Mark {
+    pub host: String,
+    pub name: &'static str,
+}
+
+/// Why a host runs no services.
+#[derive(Debug, Clone, Default)]
+pub struct Drained {
+    pub reason: String,
+    /// How the operator ends that.
+    pub fix: String,
+}
+
 /// The site as it is.
 #[derive(Debug, Clone, Default)]
 pub struct Observed {
@@ -47,8 +78,8 @@ pub struct Observed {
     pub enrolled: Names,
     /// Its hosts that are down.
     pub absent: Names,
-    /// Its hosts on which the operator has stopped services, each with the reason and the command that ends it.
-    pub resting: BTreeMap<String, (String, String)>,
+    /// Its hosts on which the operator has stopped services.
+    pub drained: BTreeMap<String, Drained>,
     /// The resources that the operator has stopped.
     pub stopped: Names,
     /// What is in maintenance.
@@ -58,10 +89,12 @@ pub struct Observed {
     /// The site's hosts whose brokers have none of its data.
     pub empty_brokers: Names,
     pub writer: Option<String>,
-    /// Units and hosts that run with outdated files, or will once the files are written.
-    pub due: BTreeSet<(String, String)>,
+    /// Instances that run with outdated files, or will once the files are written.
+    pub due: BTreeSet<Instance>,
+    /// Marks that count as present, because the host's service works in the cluster.
+    pub implied_marks: Vec<Mark>,
     pub backups: Option<Place>,
-    /// They cannot be read there.
+    /// The recorded place of the backups has none, or cannot be read.
     pub lacks_backups: bool,
     /// Between the site's files and its record, if it has one.
     pub difference: Option<Difference>,
@@ -73,7 +106,7 @@ pub struct Observed {
 impl Observed {
     /// Whether a host of the site is expected to run its services.
     pub fn serves(&self, host: &str) -> bool {
-        !self.absent.contains(host) && !self.resting.contains_key(host)
+        !self.absent.contains(host) && !self.drained.contains_key(host)
     }
 
     /// The changed keys.

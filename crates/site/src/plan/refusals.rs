@@ -1,9 +1,9 @@
 //! Changes that must not begin.
 
 use super::record::SECRET;
-use super::{Action, Observed, Plan, membership};
+use super::{Action, Drained, Observed, Plan, membership};
 use crate::file::Site;
-use crate::{Problem, ProblemKind, Result};
+use crate::{Error, ErrorKind, Result};
 
 /// Whether clients must change too, and are not served in between.
 pub fn interrupts(key: &str, seen: &Observed) -> bool {
@@ -55,8 +55,9 @@ pub fn stale_files(seen: &Observed) -> Result<()> {
     if lines.is_empty() {
         return Ok(());
     }
-    Err(Problem {
-        kind: ProblemKind::NotConfirmed,
+    Err(Error {
+        kind: ErrorKind::NotConfirmed,
+        rerun: None,
         message: format!(
             "these files would undo later changes:\n  {}",
             lines.join("\n  ")
@@ -81,7 +82,7 @@ pub fn check(site: &Site, seen: &Observed, plan: &Plan) -> Result<()> {
             .get(name)
             .is_some_and(|it| it.is_witness != host.role.is_witness())
         {
-            return Err(Problem::failed(
+            return Err(Error::diagnosed(
                 format!("{name} is a member with another role"),
                 "remove it in one run, and add it with the new role in the next",
             ));
@@ -92,23 +93,22 @@ pub fn check(site: &Site, seen: &Observed, plan: &Plan) -> Result<()> {
             .actions()
             .any(|it| matches!(it, Action::Drain(_) | Action::Restart { .. }))
     {
-        return Err(Problem::failed(
+        return Err(Error::diagnosed(
             format!("{what} is in maintenance, and this change needs restarts"),
             "end it with `quorate maintenance off`",
         ));
     }
-    let down = seen.absent.first().map(|it| {
-        (
-            format!("{it} is down"),
-            "start it; if it will not return, replace it in the site file".to_owned(),
-        )
+    let down = seen.absent.first().map(|host| Drained {
+        reason: format!("{host} is down"),
+        fix: "start it; if it will not return, replace it in the site file".to_owned(),
     });
-    let Some((why, help)) = down.or_else(|| seen.resting.values().next().cloned()) else {
+    let Some(Drained { reason, fix }) = down.or_else(|| seen.drained.values().next().cloned())
+    else {
         return Ok(());
     };
     let what = match &seen.difference {
         _ if !leaving.is_empty() || !joining.is_empty() => Some("a change of the hosts".to_owned()),
-        // A host that rests gets the files, and starts with them.
+        // A drained host gets the files, and starts with them.
         _ if seen.absent.is_empty() && plan.deferred.is_empty() => None,
         None => Some("the first run of this version".to_owned()),
         Some(all) => all
@@ -117,9 +117,9 @@ pub fn check(site: &Site, seen: &Observed, plan: &Plan) -> Result<()> {
             .map(|it| format!("the change of `{}`", it.0)),
     };
     what.map_or(Ok(()), |what| {
-        Err(Problem::failed(
-            format!("{why}, and {what} needs all hosts"),
-            help,
+        Err(Error::diagnosed(
+            format!("{reason}, and {what} needs all hosts"),
+            fix,
         ))
     })
 }

@@ -193,6 +193,7 @@ impl<'a> World<'a> {
                         Names::new()
                     },
                     working: self.runs(unit),
+                    ..Replicas::default()
                 },
             )
         };
@@ -215,13 +216,17 @@ impl<'a> World<'a> {
                 .collect(),
             enrolled: listed(&|it| self.is_online(it)),
             absent: listed(&|it| self.dead.contains(it)),
-            resting: listed(&|it| self.standby.contains(it))
+            drained: listed(&|it| self.standby.contains(it))
                 .into_iter()
                 .map(|it| (it, Default::default()))
                 .collect(),
             replicas: COPIES.into_iter().chain([BROKER]).map(replicas).collect(),
             empty_brokers: listed(&|it| !self.has_broker_data.contains(it)),
-            due: self.outdated(after),
+            due: self
+                .outdated(after)
+                .iter()
+                .map(|(unit, host)| Instance::new(unit, host))
+                .collect(),
             backups: Some(self.backups.clone()),
             lacks_backups: !self.has_backups || is_unreachable,
             difference: record.difference(&after.settings),
@@ -373,7 +378,7 @@ fn change(sites: &[Drawn], seed: u64, spoil: fn(&mut Plan)) -> std::result::Resu
             && world
                 .marks
                 .iter()
-                .all(|it| it.0 == LONE || plan.deferred.contains_key(it));
+                .all(|it| it.0 == LONE || plan.deferred.contains_key(&Instance::new(&it.0, &it.1)));
         if attempt == interruptions && !is_done {
             return Err("the change is not complete".to_owned());
         }
@@ -410,7 +415,7 @@ fn no_step_between_two_sites_breaks_a_majority_or_interrupts_unasked() {
         |plan| {
             std::mem::take(&mut plan.deferred)
                 .into_keys()
-                .for_each(|(unit, host)| {
+                .for_each(|Instance { unit, host }| {
                     plan.then(Action::Restart {
                         service: 0,
                         unit,

@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 
 use quorate_credentials::certificate;
 
+use crate::common;
 use crate::file::Site;
 use crate::secrets::{Entry, FENCING, Secrets, line, random};
-use crate::services::security::{self, authorities};
+use crate::services::security::authorities;
 use crate::services::{self, backup, rabbitmq};
-use crate::{Problem, Result, line_number};
+use crate::{Error, Result, line_number};
 
 impl Secrets {
     /// Reads the text of the file `name`; `resolve` gives the value of each entry. Errors never quote the text.
@@ -18,16 +19,16 @@ impl Secrets {
         resolve: impl Fn(Entry) -> std::result::Result<String, String>,
     ) -> Result<Self> {
         let help = "write each secret as \"NAME\" = 'VALUE', { file = \"PATH\" } or { env = \"VARIABLE\" }";
-        let problem = |offset, what: &str| {
+        let error = |offset, what: &str| {
             let line = line_number(text, offset);
-            Problem::input(format!("{name}:{line}: {what}"), help)
+            Error::input(format!("{name}:{line}: {what}"), help)
         };
         let entries: BTreeMap<String, toml::Spanned<Entry>> = toml::from_str(text)
-            .map_err(|error| problem(error.span().map_or(0, |s| s.start), "invalid entry"))?;
+            .map_err(|cause| error(cause.span().map_or(0, |s| s.start), "invalid entry"))?;
         let mut values = BTreeMap::new();
         for (key, entry) in entries {
             let offset = entry.span().start;
-            let value = resolve(entry.into_inner()).map_err(|why| problem(offset, &why))?;
+            let value = resolve(entry.into_inner()).map_err(|why| error(offset, &why))?;
             // RabbitMQ's agent passes the cookie to a shell unquoted.
             let (is_valid, rule) = match key.as_str() {
                 rabbitmq::COOKIE_SECRET => (
@@ -48,10 +49,10 @@ impl Secrets {
                 ),
             };
             if value.is_empty() {
-                return Err(problem(offset, &format!("the secret `{key}` is empty")));
+                return Err(error(offset, &format!("the secret `{key}` is empty")));
             }
             if !is_valid {
-                return Err(problem(offset, &format!("the secret `{key}` {rule}")));
+                return Err(error(offset, &format!("the secret `{key}` {rule}")));
             }
             values.insert(key, value);
         }
@@ -84,20 +85,20 @@ impl Secrets {
     /// Adds the operator's certificate of the public APIs, with its key. `files` names where the text is from.
     pub fn add_api_certificate(&mut self, site: &Site, files: &str, text: &str) -> Result<()> {
         let help = "give the certificate first, then its intermediate CAs, and its key in the same file or as `api_key`";
-        certificate::with_key(text)
-            .map_err(|why| Problem::input(format!("{files}: {why}"), help))?;
+        certificate::with_key(text).map_err(|why| Error::input(format!("{files}: {why}"), help))?;
         let name = site.security.as_ref().and_then(|it| it.api_name.as_deref());
         let name = name.unwrap_or_default();
         if !certificate::is_for(text, name) {
             let message = format!("{files}: the certificate is not valid for `{name}`");
-            return Err(Problem::input(
+            return Err(Error::input(
                 message,
                 "correct `api_name`, or use another certificate",
             ));
         }
         let lines = text.lines().map(str::trim).filter(|it| !it.is_empty());
         let text = String::from_iter(lines.map(|line| format!("{line}\n")));
-        self.0.insert(security::PUBLIC_SECRET.to_owned(), text);
+        self.0
+            .insert(common::security::PUBLIC_SECRET.to_owned(), text);
         Ok(())
     }
 
@@ -105,16 +106,16 @@ impl Secrets {
     pub fn require_given(&self, site: &Site, file: &str) -> Result<()> {
         let hosts = services::fencing::hosts_with_secrets(site);
         if hosts.iter().any(|name| self.fencing(name).is_empty()) {
-            return Err(Problem::input(
+            return Err(Error::input(
                 format!("{file} does not contain the password of the BMCs or other fence devices"),
                 format!("add the line \"{FENCING}\" = 'PASSWORD'"),
             ));
         }
-        match services::fencing::levels::all(site)
-            .filter_map(services::fencing::levels::Level::secret)
+        match common::fencing::levels::all(site)
+            .filter_map(common::fencing::levels::Level::secret)
             .find(|it| self.get(it).is_empty())
         {
-            Some(name) => Err(Problem::input(
+            Some(name) => Err(Error::input(
                 format!("{file} does not contain the password of a fencing level"),
                 format!("add the line \"{name}\" = 'PASSWORD'"),
             )),

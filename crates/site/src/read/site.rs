@@ -300,9 +300,9 @@ mod tests {
             ("\"nova_api\"", "\"keystone\""),
         ] {
             let line = line_number(&good, good.find(right).expect(right));
-            let problem = Site::parse("site.toml", &good.replacen(right, wrong, 1)).unwrap_err();
+            let error = Site::parse("site.toml", &good.replacen(right, wrong, 1)).unwrap_err();
             let place = format!("site.toml:{line}: ");
-            assert!(problem.message.starts_with(&place), "{wrong}: {problem:?}");
+            assert!(error.message.starts_with(&place), "{wrong}: {error:?}");
         }
     }
 
@@ -326,9 +326,9 @@ mod tests {
             ("[\"nova\"]", "[\"mysql\"]"),
         ] {
             let line = line_number(&good, good.find(right).expect(right));
-            let problem = Site::parse("site.toml", &good.replacen(right, wrong, 1)).unwrap_err();
+            let error = Site::parse("site.toml", &good.replacen(right, wrong, 1)).unwrap_err();
             let place = format!("site.toml:{line}: ");
-            assert!(problem.message.starts_with(&place), "{wrong}: {problem:?}");
+            assert!(error.message.starts_with(&place), "{wrong}: {error:?}");
         }
     }
 
@@ -350,9 +350,9 @@ mod tests {
             ("workers = 3", "workers = [3]"),
         ] {
             let line = line_number(&good, good.find(right).expect(right) + 1);
-            let problem = Site::parse("site.toml", &good.replacen(right, wrong, 1)).unwrap_err();
+            let error = Site::parse("site.toml", &good.replacen(right, wrong, 1)).unwrap_err();
             let place = format!("site.toml:{line}: ");
-            assert!(problem.message.starts_with(&place), "{wrong}: {problem:?}");
+            assert!(error.message.starts_with(&place), "{wrong}: {error:?}");
         }
     }
 
@@ -381,9 +381,9 @@ mod tests {
             ("tls = true", "networks_without_tls = [\"fd00::/64\"]"),
         ] {
             let line = line_number(&good, good.find(right).expect(right));
-            let problem = Site::parse("site.toml", &good.replacen(right, wrong, 1)).unwrap_err();
+            let error = Site::parse("site.toml", &good.replacen(right, wrong, 1)).unwrap_err();
             let place = format!("site.toml:{line}: ");
-            assert!(problem.message.starts_with(&place), "{wrong}: {problem:?}");
+            assert!(error.message.starts_with(&place), "{wrong}: {error:?}");
         }
         assert!(Site::parse("site.toml", &good.replace("\"tiebreaker\"", "\"witness\"")).is_err());
         assert!(Site::parse("site.toml", &good.replace("\"tiebreaker\"", "\"server\"")).is_ok());

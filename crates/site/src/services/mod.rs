@@ -1,19 +1,13 @@
 //! The services that `up` sets up. Each has a folder with its settings, templates, scripts, steps and snapshots.
 
-pub mod address;
 pub mod backup;
 pub mod connections;
 mod endpoint;
 pub mod fencing;
 pub mod galera;
-pub mod glance;
 pub mod haproxy;
-pub mod keystone;
-pub mod mariadb;
 pub mod memcached;
-pub mod nova;
 pub mod openstack;
-pub mod placement;
 pub mod rabbitmq;
 pub mod security;
 pub mod shared_disk;
@@ -27,21 +21,14 @@ pub use endpoint::{Audience, Balancing, Endpoint, Reach};
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::Result;
+use crate::common;
 use crate::file::{Kind, Role, Site, Source};
-use crate::plan::{Observed, Outline, Replication};
+use crate::plan::{Observed, Outline, Phase, Replication};
 use crate::secrets::Secrets;
-use crate::steps::Run;
 use crate::steps::files::File;
 use crate::steps::restart::Unit;
+use crate::steps::{Run, Steps};
 use crate::template::template;
-
-/// The built-in OpenStack services, in the order in which `up` sets them up.
-pub static COMPONENTS: [&dyn openstack::Component; 4] = [
-    &keystone::Keystone,
-    &placement::Placement,
-    &glance::Glance,
-    &nova::Nova,
-];
 
 /// A site's services, each after those that it needs.
 pub fn of(site: &Site) -> Vec<Box<dyn Service + '_>> {
@@ -108,7 +95,7 @@ pub fn replicated(site: &Site) -> Vec<String> {
         .filter(|it| matches!(it.1, Replication::Copies | Replication::Majority))
         .map(|it| it.0);
     units
-        .chain(matches!(site.kind(), Kind::Galera).then(|| haproxy::UNIT.to_owned()))
+        .chain(matches!(site.kind(), Kind::Galera).then(|| common::haproxy::UNIT.to_owned()))
         .collect()
 }
 
@@ -124,9 +111,35 @@ pub fn endpoints(site: &Site) -> Vec<Endpoint> {
     Vec::from_iter(of(site).iter().flat_map(|service| service.endpoints(site)))
 }
 
-/// What a service declares, and its steps in the order in which `up` runs them. The plan decides when each runs.
-///
-/// The declarations are pure. `lead` is the member on which commands for the whole cluster run.
+/// Something that `up` does to a running host.
+#[derive(Debug, Clone, Copy)]
+pub enum Event<'a> {
+    /// The service is about to stop there. It waits until it can do without the host, beyond what the guard knows.
+    Stopping,
+    /// This unit of the service is about to restart there.
+    Restarting(&'a str),
+    /// It has restarted. The service waits until it is ready.
+    Restarted(&'a str),
+    /// The host's packages have been updated, and it is still in standby.
+    Updated,
+    /// The host is online again. The service waits until all its members work.
+    Returned,
+}
+
+/// Restarts a unit of a service on one host, and returns when it is ready.
+pub fn restart(
+    run: &Run<'_>,
+    lead: &str,
+    service: &dyn Service,
+    unit: &Unit,
+    host: &str,
+) -> Result<()> {
+    service.on(run, lead, host, Event::Restarting(&unit.name))?;
+    unit.restart_on(run, lead, host)?;
+    service.on(run, lead, host, Event::Restarted(&unit.name))
+}
+
+/// What a service declares, and its steps. Only `observe`, `inspect` and `on` reach a host, and only `on` changes one.
 #[allow(unused_variables)]
 pub trait Service: Sync {
     fn name(&self) -> &str;
@@ -146,7 +159,9 @@ pub trait Service: Sync {
         Vec::new()
     }
 
-    fn packages<'a>(&self, site: &'a Site, role: Role) -> Vec<&'a str>;
+    fn packages<'a>(&self, site: &'a Site, role: Role) -> Vec<&'a str> {
+        Vec::new()
+    }
 
     /// System users that no package creates, with their home directories.
     fn users(&self, site: &Site, role: Role) -> Vec<(&'static str, &'static str)> {
@@ -168,19 +183,23 @@ pub trait Service: Sync {
     }
 
     /// The certificate that it needs on a host if the site has TLS.
-    fn certificate(&self, site: &Site, host: &str) -> Option<security::Certificate> {
+    fn certificate(&self, site: &Site, host: &str) -> Option<common::security::Certificate> {
         None
     }
 
-    fn files(&self, site: &Site, secrets: &Secrets, host: &str) -> Vec<File>;
+    fn files(&self, site: &Site, secrets: &Secrets, host: &str) -> Vec<File> {
+        Vec::new()
+    }
 
     /// Adds its probes and tasks to the settings of `quorate watch`. This is called for every host: all probe the virtual address.
     fn watch(&self, site: &Site, host: &str, all: &mut quorate_probe::settings::Settings) {}
 
     /// Its statements in the cluster configuration.
-    fn resources(&self, site: &Site, secrets: &Secrets) -> String;
+    fn resources(&self, site: &Site, secrets: &Secrets) -> String {
+        String::new()
+    }
 
-    /// The name of its own part of the configuration, if it applies its statements itself in [`Service::start`].
+    /// The name of its own part of the configuration, if it applies its statements itself in [`Phase::Start`].
     fn own_part(&self) -> Option<&str> {
         None
     }
@@ -205,68 +224,13 @@ pub trait Service: Sync {
         Ok(())
     }
 
-    /// The packages and Quorate are in place. The hosts still have their earlier files.
-    fn before_files(&self, run: &Run<'_>, lead: &str) -> Result<()> {
-        Ok(())
+    /// Its steps in one phase, from the site's settings and what was observed. The plan decides when each phase runs.
+    fn steps<'a>(&'a self, run: &'a Run<'a>, phase: Phase) -> Steps<'a> {
+        Steps::default()
     }
 
-    /// The packages and files are in place. New hosts have not joined yet; the cluster starts services on them as soon as they do.
-    fn prepare(&self, run: &Run<'_>, lead: &str) -> Result<()> {
-        Ok(())
-    }
-
-    /// All hosts are members. The configuration has not been applied yet.
-    fn joined(&self, run: &Run<'_>, lead: &str) -> Result<()> {
-        Ok(())
-    }
-
-    /// The configuration has been applied. This must not wait for another service, which may need the change in order to start.
-    fn refresh(&self, run: &Run<'_>, lead: &str) -> Result<()> {
-        Ok(())
-    }
-
-    /// Waits until its members are the site's hosts. Nothing restarts before that.
-    fn settle(&self, run: &Run<'_>, lead: &str) -> Result<()> {
-        Ok(())
-    }
-
-    /// The database is ready. This runs beside other services' steps.
-    fn tables(&self, run: &Run<'_>, lead: &str) -> Result<()> {
-        Ok(())
-    }
-
-    /// The services that it needs are ready. This provides what its new files refer to, such as accounts.
-    fn start(&self, run: &Run<'_>, lead: &str) -> Result<()> {
-        Ok(())
-    }
-
-    /// Waits until it can do without a host, beyond what the guard knows.
-    fn before_stop(&self, run: &Run<'_>, host: &str) -> Result<()> {
-        Ok(())
-    }
-
-    /// Restarts one of its [`Service::restarts`], and returns when that is ready.
-    fn restart(&self, run: &Run<'_>, lead: &str, unit: &Unit, host: &str) -> Result<()> {
-        unit.restart_on(run, lead, host)
-    }
-
-    /// It runs with its current files. Waits until it is served, and completes its set-up.
-    fn complete(&self, run: &Run<'_>, lead: &str) -> Result<()> {
-        Ok(())
-    }
-
-    /// A host's packages have been updated, and it is still in standby. `lead` serves meanwhile.
-    fn updated(&self, run: &Run<'_>, lead: &str, host: &str) -> Result<()> {
-        Ok(())
-    }
-
-    /// That host is online again. Waits until the service is whole.
-    fn returned(&self, run: &Run<'_>, lead: &str, host: &str) -> Result<()> {
-        Ok(())
-    }
-
-    /// All services are ready, and use their current files.
-    fn finish(&self, run: &Run<'_>, lead: &str) -> Result<()> {
+    /// Its part in an event on `host`. `lead` is a member that serves meanwhile.
+    fn on(&self, run: &Run<'_>, lead: &str, host: &str, event: Event<'_>) -> Result<()> {
         Ok(())
     }
 }
@@ -289,7 +253,7 @@ fn unit_resource(
 
 /// The statement by which a resource stops only when the virtual address and the writer have arrived elsewhere.
 fn stop_after_handover(unit: &str, is_cloned: bool) -> String {
-    template!(Crm, "stop-last.crm", {"unit": unit, "is_cloned": is_cloned, "writer": galera::WRITER})
+    template!(Crm, "stop-last.crm", {"unit": unit, "is_cloned": is_cloned, "writer": common::galera::WRITER})
 }
 
 /// Checks that no two services have the same unit, or the same port at one address.

@@ -191,7 +191,12 @@ fn every_generated_file_has_a_snapshot() {
         }
     }
     for (folder, text) in snapshots {
-        let path = format!("{folder}/snapshots");
+        let parent = if openstack::component(&folder).is_some() {
+            "openstack/"
+        } else {
+            ""
+        };
+        let path = format!("{parent}{folder}/snapshots");
         insta::with_settings!({snapshot_path => path, prepend_module_to_snapshot => false, omit_expression => true}, {
             insta::assert_snapshot!(folder.as_str(), text);
         });
@@ -244,4 +249,29 @@ fn the_guide_lists_every_port() {
         guide.contains(&(rows.clone() + "\n")),
         "the table must end with:\n{rows}"
     );
+}
+
+#[test]
+fn building_the_steps_touches_no_host() {
+    use Phase::*;
+    for (example, text) in examples() {
+        let (inputs, hosts) = (inputs(&text), crate::host::scripted::Scripted::default());
+        let run = hosts.run(&inputs);
+        for service in of(run.site) {
+            for phase in [
+                BeforeFiles,
+                Prepare,
+                Joined,
+                Refresh,
+                Settle,
+                Tables,
+                Start,
+                Complete,
+                Finish,
+            ] {
+                drop(service.steps(&run, phase));
+            }
+        }
+        assert_eq!(hosts.calls(""), [""; 0], "{example}");
+    }
 }

@@ -4,16 +4,17 @@ use std::time::Duration;
 
 use quorate_model::crm::{self, OnExisting};
 
-use super::{Change, Run, Step, diff, items, poll, strings};
+use super::{Change, ChangeKind, Run, Step, Steps, diff, in_turn, items, poll, strings};
 use crate::host::{Script, cmd};
 use crate::merge::{Merged, merge};
 use crate::plan::record::digest;
-use crate::{Problem, Result};
+use crate::{Error, Result};
 
 /// The mark that `up` has put, or is about to put, the cluster in maintenance, and must end it.
 pub const OWN_MAINTENANCE: &str = "maintenance";
 
 /// A part of the configuration. Each is applied when what it needs is ready.
+#[derive(Clone)]
 pub struct Part {
     /// `cluster`, or the name of an OpenStack service.
     pub name: String,
@@ -70,67 +71,49 @@ pub fn recorded(run: &Run<'_>, part: &str) -> Result<String> {
 }
 
 /// Removes the resources of the parts that were applied earlier, and that the site no longer has.
-pub fn remove_others(run: &Run<'_>, lead: &str, parts: &[Part]) -> Result<()> {
-    let records = run
-        .each(&run.all_hosts(), |host| {
-            run.sh(host, &cmd!["list_states", "*.crm"])
-        })?
-        .concat();
-    let names = records.lines().filter_map(|it| it.strip_suffix(".crm"));
-    let mut others = std::collections::BTreeSet::from_iter(names)
-        .into_iter()
-        .filter(|name| parts.iter().all(|part| part.name != *name));
-    others.try_for_each(|name| apply(run, lead, &Part::new(name, String::new())))
+pub fn remove_others<'a>(run: &'a Run<'a>, parts: &'a [Part]) -> Steps<'a> {
+    Step::new(run.lead(), "former services").choose(move || {
+        let list = |host: &str| run.sh(host, &cmd!["list_states", "*.crm"]);
+        let records = run.each(&run.all_hosts(), list)?.concat();
+        let names = records.lines().filter_map(|line| line.strip_suffix(".crm"));
+        let mut others = std::collections::BTreeSet::from_iter(names);
+        others.retain(|name| parts.iter().all(|part| part.name != *name));
+        Ok(in_turn(
+            others
+                .iter()
+                .map(|name| apply(run, Part::new(name, String::new()))),
+        ))
+    })
 }
 
-pub fn apply(run: &Run<'_>, lead: &str, part: &Part) -> Result<()> {
-    let all = run.all_hosts();
-    let _alone = (!run.is_plan).then(|| run.alone());
-    let merged = || -> Result<(String, Merged)> {
+pub fn apply<'a>(run: &'a Run<'a>, part: Part) -> Steps<'a> {
+    let (lead, own) = (run.lead(), part.clone());
+    let first = run
+        .is_new_site()
+        .then(|| describe(run, "", &merge("", "", &part.text)));
+    let step = Step::new(lead, format!("{} configuration", part.name))
+        .hint("follow the advice above, or that of `quorate status`")
+        .usually("apply it")
+        .foreseen(first);
+    let merged = move |part: &Part| -> Result<(String, Merged)> {
         let live = run.sh(lead, &show())?;
         let merged = merge(&live, &recorded(run, &part.name)?, &part.text);
         Ok((live, merged))
     };
-    let is_unfinished = || Ok(run.marked(&all, OWN_MAINTENANCE)?.is_some());
-    let check = || {
-        let (live, merged) = match merged() {
-            Err(_) if run.is_plan && !run.holds(lead, &cmd!["is_member"])? => {
-                (String::new(), merge("", "", &part.text))
-            }
-            other => other?,
-        };
+    let is_unfinished = move || Ok(run.marked(&run.all_hosts(), OWN_MAINTENANCE)?.is_some());
+    let check = move || {
+        let (live, merged) = merged(&own)?;
         if is_unfinished()? {
             return Ok(Some(Change::to("take over the running resources")));
         }
-        if merged.text == live {
-            let is_recorded = copies(run, &part.name)?
-                .iter()
-                .all(|text| *text == part.text);
-            return Ok(Change::unless(is_recorded, "record it on all hosts"));
+        if merged.text != live {
+            return Ok(Some(describe(run, &live, &merged)));
         }
-        let question = (!merged.edited.is_empty()).then(|| {
-            format!(
-                "these statements were edited by hand and will be replaced: {}",
-                merged.edited.join(", ")
-            )
-        });
-        let (effects, mut questions) = if live.trim().is_empty() {
-            Default::default()
-        } else {
-            effects(run, lead, &merged)
-        };
-        questions.extend(question);
-        let question = (!questions.is_empty()).then(|| questions.join("; "));
-        let (before, after) = crm::mask_both(&live, &merged.text);
-        Ok(Some(Change {
-            diff: diff("configuration", &before, &after) + &effects,
-            ..Change::to("apply it").asking(question)
-        }))
+        let is_recorded = copies(run, &own.name)?.iter().all(|text| *text == own.text);
+        Ok(Change::unless(is_recorded, "record it on all hosts"))
     };
-    let step = Step::new(lead, format!("{} configuration", part.name))
-        .hint("follow the advice above, or that of `quorate status`");
-    run.ensure(&step, check, || {
-        let (live, merged) = merged()?;
+    let change = move || {
+        let ((live, merged), all) = (merged(&part)?, run.all_hosts());
         if is_unfinished()? {
             apply_without_restarts(run, lead, &merged.text)?;
             run.execute_on(&all, &cmd!["unmark", OWN_MAINTENANCE])?;
@@ -139,7 +122,35 @@ pub fn apply(run: &Run<'_>, lead: &str, part: &Part) -> Result<()> {
             run.execute(lead, &apply.with_input(&merged.text))?;
         }
         run.execute_on(&all, &cmd!["save_state", record(&part.name), part.text])
-    })
+    };
+    step.ensure(check, change).alone()
+}
+
+/// The change from the live configuration. Only if that is not empty, the cluster is asked for the effects.
+fn describe(run: &Run<'_>, live: &str, merged: &Merged) -> Change {
+    let is_first = live.trim().is_empty();
+    let (effects, mut questions) = match is_first {
+        true => Default::default(),
+        false => effects(run, run.lead(), merged),
+    };
+    if !merged.edited.is_empty() {
+        let edited = merged.edited.join(", ");
+        questions.push(format!(
+            "these statements were edited by hand and will be replaced: {edited}"
+        ));
+    }
+    let (before, after) = crm::mask_both(live, &merged.text);
+    let diff = diff("configuration", &before, &after) + &effects;
+    Change {
+        kind: ChangeKind::Configuration,
+        diff_of_existing: if is_first {
+            String::new()
+        } else {
+            diff.clone()
+        },
+        diff,
+        ..Change::to("apply it").asking((!questions.is_empty()).then(|| questions.join("; ")))
+    }
 }
 
 /// What the change would do to running services, and the part of that which clients would notice.
@@ -170,7 +181,7 @@ pub fn with_option(text: &str, option: &str) -> Result<String> {
     let edited = crm::parse(text).0.define(&option, OnExisting::Replace);
     edited
         .map(|edited| edited.text)
-        .map_err(|error| Problem::failed(error.to_string(), ""))
+        .map_err(|error| Error::failed(error.to_string()))
 }
 
 /// Applies in maintenance mode and probes, so that the cluster finds the running resources. Maintenance ends only
@@ -192,7 +203,7 @@ fn apply_without_restarts(run: &Run<'_>, lead: &str, text: &str) -> Result<()> {
         let is_interruption = |code: &str| ["stop", "restart", "move", "demote"].contains(&code);
         match effects.find(|effect| effect["code"].as_str().is_some_and(is_interruption)) {
             None => Ok(()),
-            Some(effect) => Err(Problem::failed(
+            Some(effect) => Err(Error::diagnosed(
                 format!(
                     "taking over would interrupt a resource: {} {}",
                     effect["resource"], effect["what"]

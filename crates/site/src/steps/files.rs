@@ -5,9 +5,10 @@ use std::collections::BTreeSet;
 use data_encoding::BASE64;
 
 use super::restart::Unit;
-use super::{Change, Run, Step, diff};
+use super::{Change, ChangeKind, Run, Step, Steps, diff, in_turn};
 use crate::host::{STATE, Script, cmd, sh};
-use crate::{Problem, Result, quote};
+use crate::plan::Instance;
+use crate::{Error, Result, quote};
 
 const SCRIPTS: &str = include_str!("files.sh");
 
@@ -141,43 +142,54 @@ impl Outdated<'_> {
 }
 
 /// Writes those of the files that differ, on the step's host.
-pub fn write(run: &Run<'_>, step: &Step<'_>, files: &[File]) -> Result<()> {
+pub fn write<'a>(run: &'a Run<'a>, step: &Step<'a>, files: Vec<File>) -> Steps<'a> {
     let host = step.host;
-    let check = || {
-        let outdated = find_outdated(run, host, files)?;
-        if run.is_plan {
-            for Outdated { file, .. } in outdated.iter().filter(|it| {
-                it.is_replaced() && it.file.verifier != Script::default() && !run.insists
-            }) {
-                run.execute(host, &file.given_to(&file.verifier))
-                    .map_err(|problem| {
-                        Problem::input(
-                            format!("the new {} would not work: {}", file.path, problem.message),
-                            "correct the site's files, or pass --force",
-                        )
-                    })?;
-            }
-            for unit in affected(&outdated) {
-                unit.note_planned(run, host)?;
-            }
-        }
-        Ok(describe(&outdated))
+    let [to_verify, to_check] = [files.clone(), files.clone()];
+    let verify = move || {
+        let outdated = find_outdated(run, host, &to_verify)?;
+        let mut replaced = outdated
+            .iter()
+            .filter(|it| it.is_replaced() && it.file.verifier != Script::default());
+        replaced.try_for_each(|Outdated { file, .. }| {
+            run.execute(host, &file.given_to(&file.verifier))
+                .map_err(|error| {
+                    let message =
+                        format!("the new {} would not work: {}", file.path, error.message);
+                    Error::input(message, "correct the site's files, or pass --force")
+                })
+        })
     };
-    run.ensure(step, check, || {
-        let outdated = find_outdated(run, host, files)?;
+    let check = move || {
+        let outdated = find_outdated(run, host, &to_check)?;
+        let Some(mut change) = describe(&outdated, run.seen.enrolled.contains(host)) else {
+            return Ok(None);
+        };
+        for unit in affected(&outdated) {
+            change.outdates.extend(
+                run.succeeds(host, &unit.is_running)?
+                    .then(|| Instance::new(&unit.name, host)),
+            );
+        }
+        Ok(Some(change))
+    };
+    let change = move || {
+        let outdated = find_outdated(run, host, &files)?;
+        let replaced = outdated.iter().filter(|it| it.is_replaced());
         // First, so that an interruption cannot leave a changed file without its restart.
         let script = Script::from_iter(affected(&outdated).into_iter().map(Unit::request))
             .then(
-                outdated
-                    .iter()
-                    .filter(|it| it.is_replaced())
+                replaced
                     .map(|it| it.file.given_to(&it.file.loader))
                     .collect(),
             )
             .then(sh!(begin_replacing_files))
             .then(Script::from_iter(outdated.iter().map(replace)));
         run.execute(host, &script)
-    })
+    };
+    in_turn([
+        step.clone().verify(verify).only_if(!run.is_forced),
+        step.clone().usually("write them").ensure(check, change),
+    ])
 }
 
 fn affected<'a>(outdated: &[Outdated<'a>]) -> BTreeSet<&'a Unit> {
@@ -256,7 +268,7 @@ fn find_outdated<'a>(run: &Run<'_>, host: &str, files: &'a [File]) -> Result<Vec
         .collect())
 }
 
-fn describe(outdated: &[Outdated<'_>]) -> Option<Change> {
+fn describe(outdated: &[Outdated<'_>], is_member: bool) -> Option<Change> {
     let summary = match outdated {
         [] => return None,
         [one] => format!("write {}", one.file.path),
@@ -271,7 +283,12 @@ fn describe(outdated: &[Outdated<'_>]) -> Option<Change> {
     };
     let edited = outdated.iter().filter(|o| o.is_edited);
     let edited: Vec<&str> = edited.map(|o| o.file.path.as_str()).collect();
+    let existing = outdated
+        .iter()
+        .filter(|it| it.is_edited || is_member && it.content.is_some());
     Some(Change {
+        kind: ChangeKind::Files(outdated.len()),
+        diff_of_existing: existing.map(difference).collect(),
         diff: outdated.iter().map(difference).collect(),
         question: (!edited.is_empty()).then(|| {
             let paths = edited.join(", ");

@@ -3,33 +3,27 @@
 use std::collections::BTreeMap;
 
 use quorate_model::services::replicas::Replicas;
-use serde_json::Value;
 
-use super::{Run, Step, items, require, strings};
+use super::status::Status;
+use super::{Run, Step, require};
 use crate::Result;
 use crate::host::cmd;
 
 /// The hosts of these resources, from `quorate status`. Without a probe, an instance that has started counts as working.
-pub fn replicas(status: &Value, resources: &[String]) -> BTreeMap<String, Replicas> {
+pub fn replicas(status: &Status, resources: &[String]) -> BTreeMap<String, Replicas> {
     let of = |id: &String| {
-        let reported = &status["replicas"][id];
-        let lines = items(&status["resources"])
+        let reported = status.replicas.get(id);
+        let started = status
+            .instances_of(id)
             .iter()
-            .filter(|it| it["id"] == *id);
-        let active = lines.flat_map(|it| items(&it["active"])).filter(|it| {
-            it["pending"].is_null() && it["is_failed"] != true && it["is_uncertain"] != true
-        });
-        let started = active.filter_map(|it| it["node"].as_str().map(str::to_owned));
-        let working = started.filter(|host| {
-            reported.is_null() || strings(&reported["working"]).any(|it| it == *host)
-        });
-        (
-            id.clone(),
-            Replicas {
-                voters: strings(&reported["voters"]).collect(),
-                working: working.collect(),
-            },
-        )
+            .filter(|it| it.pending.is_none() && !it.is_failed && !it.is_uncertain);
+        let working = started
+            .map(|instance| instance.node.clone())
+            .filter(|host| reported.is_none_or(|it| it.working.contains(host)));
+        let voters = reported
+            .map(|hosts| hosts.voters.clone())
+            .unwrap_or_default();
+        (id.clone(), Replicas::new(voters, working))
     };
     resources.iter().map(of).collect()
 }

@@ -2,6 +2,8 @@
 
 use serde::Serialize;
 
+use crate::plan::Instance;
+
 /// A change that was made or, with `--plan`, would be.
 #[derive(Debug, Clone, Default, Serialize)]
 pub struct Change {
@@ -17,6 +19,27 @@ pub struct Change {
     pub question: Option<String>,
     /// How long it took.
     pub seconds: f64,
+    /// Its line in the summary of a plan.
+    #[serde(skip)]
+    pub(crate) kind: ChangeKind,
+    /// The part of `diff` that changes what a running site has.
+    #[serde(skip)]
+    pub(crate) diff_of_existing: String,
+    /// The running units that must restart afterwards.
+    #[serde(skip)]
+    pub(crate) outdates: Vec<Instance>,
+}
+
+/// What the summary of a plan counts.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum ChangeKind {
+    Packages(usize),
+    Files(usize),
+    Membership,
+    Configuration,
+    Restart,
+    #[default]
+    Other,
 }
 
 impl Change {
@@ -29,6 +52,10 @@ impl Change {
 
     pub(crate) fn unless(is_done: bool, summary: &str) -> Option<Self> {
         (!is_done).then(|| Self::to(summary))
+    }
+
+    pub(crate) fn of_kind(self, kind: ChangeKind) -> Self {
+        Self { kind, ..self }
     }
 
     pub(crate) fn asking(self, question: impl Into<Option<String>>) -> Self {
@@ -59,6 +86,9 @@ pub enum Progress {
 pub trait Operator: Sync {
     /// Shows a part of the plan that is not a change.
     fn inform(&self, _text: &str) {}
+
+    /// Shows all that `--plan` has found.
+    fn show_plan(&self, _changes: &[Change]) {}
 
     /// Shows the state of a step.
     fn show(&self, progress: Progress, change: &Change);

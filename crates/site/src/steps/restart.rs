@@ -1,8 +1,9 @@
 //! Restarts services whose files have changed, one host at a time. A mark on the host records that a restart is due.
 
-use super::{Change, Run, Step, items};
+use super::{Change, ChangeKind, Run, Step, Steps, in_turn};
 use crate::Result;
 use crate::host::{Script, cmd};
+use crate::plan::Instance;
 
 /// A service as far as restarts are concerned.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -33,23 +34,6 @@ impl Unit {
         self.is_running.clone().under(cmd!["mark_if", self.mark()])
     }
 
-    /// In a plan, nothing is marked on the hosts.
-    pub(super) fn note_planned(&self, run: &Run<'_>, host: &str) -> Result<()> {
-        if run.holds(host, &self.is_running)?
-            && let Ok(mut planned) = run.planned_restarts.lock()
-        {
-            planned.push((self.name.clone(), host.to_owned()));
-        }
-        Ok(())
-    }
-
-    fn is_requested(&self, run: &Run<'_>, host: &str) -> Result<bool> {
-        let planned = run.planned_restarts.lock();
-        let is_planned =
-            planned.is_ok_and(|all| all.iter().any(|(u, h)| h == host && *u == self.name));
-        Ok(is_planned || run.is_marked(host, &self.mark())?)
-    }
-
     pub fn step<'a>(&self, host: &'a str, verb: &str) -> Step<'a> {
         Step::new(host, format!("{verb} {}", self.name))
             .journal(&[&self.name])
@@ -58,7 +42,7 @@ impl Unit {
     }
 
     /// Has systemd run it on a host, with its current files.
-    pub fn keep_enabled(&self, run: &Run<'_>, host: &str) -> Result<()> {
+    pub fn keep_enabled<'a>(&self, run: &'a Run<'a>, host: &'a str) -> Steps<'a> {
         let step = Step::new(host, &self.name).journal(&[&self.name]);
         let is_current = cmd!["is_unit_current", self.name, self.mark()];
         run.ensure_that(
@@ -70,18 +54,17 @@ impl Unit {
     }
 
     /// Stops it on a host, if systemd has been running it there.
-    pub fn keep_disabled(&self, run: &Run<'_>, host: &str) -> Result<()> {
-        if !run.holds(host, &cmd!["systemctl", "-q", "is-enabled", self.name])? {
-            return Ok(());
-        }
+    pub fn keep_disabled<'a>(&self, run: &'a Run<'a>, host: &'a str) -> Steps<'a> {
         let step = Step::new(host, &self.name).journal(&[&self.name]);
+        let is_enabled = cmd!["systemctl", "-q", "is-enabled", self.name];
         let stop = cmd!["systemctl", "-q", "disable", "--now", self.name];
-        run.ensure_that(&step, &cmd!["is_unit_off", self.name], "stop it", &stop)
+        let stop = run.ensure_that(&step, &cmd!["is_unit_off", self.name], "stop it", &stop);
+        step.choose(move || Ok(stop.only_if(run.succeeds(host, &is_enabled)?)))
     }
 
     /// Has the cluster restart it on one host, if it runs there.
     pub fn restart_on(&self, run: &Run<'_>, lead: &str, host: &str) -> Result<()> {
-        if !run.holds(host, &self.is_running)? {
+        if !run.succeeds(host, &self.is_running)? {
             return Ok(());
         }
         run.execute(
@@ -90,74 +73,91 @@ impl Unit {
         )
     }
 
-    /// Restarts a resource that runs on one server, if it is marked and the operator agrees. Returns whether it was marked.
-    pub fn restart_once(&self, run: &Run<'_>, lead: &str, question: &str) -> Result<bool> {
-        let servers = run.servers();
-        let is_needed = || {
-            let marks = run.each(&servers, |host| self.is_requested(run, host))?;
-            Ok(marks.contains(&true))
-        };
-        let was_needed = is_needed()?;
-        let check = || {
-            let change = Change::unless(!is_needed()?, "its files have changed");
-            Ok(change.map(|it| it.asking(question.to_owned())))
-        };
-        run.ensure(&self.step(lead, "restart"), check, || {
-            run.execute(lead, &cmd!["quorate", "--yes", "restart", self.name])?;
-            run.execute_on(&servers, &cmd!["unmark", self.mark()])
-        })?;
-        Ok(was_needed)
+    /// Restarts a resource that runs on one server, if it is marked and the operator agrees.
+    pub fn restart_once<'a>(&self, run: &'a Run<'a>, question: &str) -> Steps<'a> {
+        let (lead, mark) = (run.lead(), self.mark());
+        let change = outdated().asking(question.to_owned());
+        let is_due = run.seen.due.iter().any(|due| due.unit == self.name);
+        let (restart, unmark) = (
+            cmd!["quorate", "--yes", "restart", self.name],
+            cmd!["unmark", mark],
+        );
+        self.step(lead, "restart")
+            .foreseen(is_due.then(|| change.clone()))
+            .ensure(
+                move || Ok(run.marked(&run.servers(), &mark)?.map(|_| change.clone())),
+                move || {
+                    run.execute(lead, &restart)
+                        .and_then(|()| run.execute_on(&run.servers(), &unmark))
+                },
+            )
     }
 
     /// Calls `renew` for each host where it is marked. `renew` returns when the service is ready there. `verb` names the step.
-    pub fn in_turn(
+    pub fn in_turn<'a>(
         &self,
-        run: &Run<'_>,
+        run: &'a Run<'a>,
         verb: &str,
-        renew: impl Fn(&str) -> Result<()>,
-    ) -> Result<()> {
-        let is_needed = |host: &str| self.is_requested(run, host);
-        let all = run.all_hosts();
-        let needed = run.each(&all, is_needed)?;
-        for (host, _) in all
-            .into_iter()
-            .zip(needed)
-            .filter(|(_, is_needed)| *is_needed)
-        {
-            let check = || Ok(Change::unless(!is_needed(host)?, "its files have changed"));
-            run.ensure(&self.step(host, verb), check, || {
-                renew(host)?;
-                run.execute(host, &cmd!["unmark", self.mark()])
-            })?;
-        }
-        Ok(())
+        renew: impl Fn(&str) -> Result<()> + Clone + Send + 'a,
+    ) -> Steps<'a> {
+        in_turn(run.all_hosts().into_iter().map(|host| {
+            let (mark, unmark, renew) = (self.mark(), cmd!["unmark", self.mark()], renew.clone());
+            let is_due = run.seen.due.contains(&Instance::new(&self.name, host));
+            self.step(host, verb)
+                .foreseen(is_due.then(outdated))
+                .ensure(
+                    move || Ok(run.is_marked(host, &mark)?.then(outdated)),
+                    move || renew(host).and_then(|()| run.execute(host, &unmark)),
+                )
+        }))
     }
 }
 
 /// Lets the cluster try again at once where a start of one of these resources has failed, instead of after the failure timeout.
-pub fn retry_failed(run: &Run<'_>, lead: &str, own: &[String]) -> Result<()> {
-    let failed = || -> Result<Vec<(String, String)>> {
-        let status = run.status(lead)?;
-        let failed_start = |failure: &serde_json::Value| {
-            let text = |key: &str| failure[key].as_str().unwrap_or_default().to_owned();
-            let is_start = ["start", "promote"].contains(&text("operation").as_str());
-            (is_start && own.contains(&text("resource"))).then(|| (text("resource"), text("node")))
-        };
-        let failures = items(&status["failures"]).iter();
-        Ok(failures.filter_map(failed_start).collect())
+pub fn retry_failed<'a>(run: &'a Run<'a>, resources: Vec<String>) -> Steps<'a> {
+    let lead = run.lead();
+    let failed_starts = move || {
+        let mut failures = run.status(lead)?.failures;
+        failures.retain(|failure| {
+            ["start", "promote"].contains(&failure.operation.as_str())
+                && resources.contains(&failure.resource)
+        });
+        Ok(failures)
     };
-    run.ensure(
-        &Step::new(lead, "failed starts").log(cmd!["quorate", "status"]),
-        || {
-            let failed = failed()?.into_iter();
-            let names = Vec::from_iter(failed.map(|(name, node)| format!("{name} on {node}")));
-            let summary = format!("retry {}", names.join(", "));
-            Ok(Change::unless(names.is_empty(), &summary))
-        },
-        || {
-            failed()?.iter().try_for_each(|(name, node)| {
-                run.execute(lead, &cmd!["quorate", "cleanup", name, "--node", node])
-            })
-        },
-    )
+    let to_retry = failed_starts.clone();
+    Step::new(lead, "failed starts")
+        .log(cmd!["quorate", "status"])
+        .usually("retry them")
+        .ensure(
+            move || {
+                let names = Vec::from_iter(
+                    failed_starts()?
+                        .iter()
+                        .map(|it| format!("{} on {}", it.resource, it.node)),
+                );
+                Ok(Change::unless(
+                    names.is_empty(),
+                    &format!("retry {}", names.join(", ")),
+                ))
+            },
+            move || {
+                to_retry()?.iter().try_for_each(|failure| {
+                    run.execute(
+                        lead,
+                        &cmd![
+                            "quorate",
+                            "cleanup",
+                            failure.resource,
+                            "--node",
+                            failure.node
+                        ],
+                    )
+                })
+            },
+        )
+}
+
+/// The change of a restart.
+pub fn outdated() -> Change {
+    Change::to("its files have changed").of_kind(ChangeKind::Restart)
 }

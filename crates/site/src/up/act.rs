@@ -5,9 +5,12 @@ use super::{adopt, generated_resources, hosts, members};
 use crate::Result;
 use crate::file::Kind;
 use crate::host::{Lock, cmd};
-use crate::plan::{Action, Phase, Replication, Task};
-use crate::services::{self, Service, backup, rabbitmq};
-use crate::steps::{Change, Run, Step, configuration, files, guard, insist, restart, side_by_side};
+use crate::plan::{Action, Instance, Phase, Replication, Task};
+use crate::services::{self, Event, Service, backup, rabbitmq};
+use crate::steps::{
+    Change, Run, Step, Steps, configuration, files, follow_up, guard, in_turn, on_each,
+    refuse_unless, restart, side_by_side,
+};
 
 impl Round<'_> {
     /// Returns the changes.
@@ -20,7 +23,7 @@ impl Round<'_> {
                     .iter()
                     .any(|agreed| agreed.question == it.question)
         };
-        insist(
+        refuse_unless(
             self.planned.iter().all(is_agreed),
             "the site has changed since the plan",
             "run `quorate up` again",
@@ -83,7 +86,7 @@ impl Round<'_> {
     }
 
     fn stage(&self, actions: &[Action]) -> Result<Vec<Change>> {
-        insist(
+        refuse_unless(
             self.job.locks.iter().any(Lock::is_held),
             "this run has lost its lock on all hosts",
             "run `quorate up` again",
@@ -114,7 +117,7 @@ impl Round<'_> {
             run.change(&step, &Change::to(&summary), work)
         };
         match action {
-            Action::Task(task) => self.task(run, *task),
+            Action::Task(task) => run.perform(self.steps(run, *task)),
             Action::CopyBackups { from, to, is_last } => change(step, &|| {
                 backup::place::copy(run, self.job.connected, from, to, *is_last)?;
                 let mut record = self.record.clone();
@@ -144,7 +147,7 @@ impl Round<'_> {
                 service,
                 unit,
                 host,
-            } => self.restart(run, &*services::of(run.site)[*service], unit, host),
+            } => self.restart(run, &*self.services[*service], unit, host),
         }
     }
 
@@ -155,80 +158,62 @@ impl Round<'_> {
             .expect("a host that joins has been inspected")
     }
 
-    /// In a plan, this runs only the checks.
-    pub fn task(&self, run: &Run<'_>, task: Task) -> Result<()> {
-        let (lead, all) = (self.lead(), run.all_hosts());
+    /// The steps of a task. The plan previews them, and [`Self::act`] performs them.
+    pub fn steps<'a>(&'a self, run: &'a Run<'a>, task: Task) -> Steps<'a> {
+        let (lead, all, options) = (self.lead(), run.all_hosts(), self.job.options);
         match task {
-            Task::Install => run
-                .each(&all, |host| {
-                    hosts::install(run, host, &self.job.options.program)
-                })
-                .map(drop),
-            Task::Files => {
-                run.each(&all, |host| hosts::files(run, host))?;
-                if !self.is_checked && !run.is_plan {
-                    self.check_configuration(run)?;
-                }
-                if self.job.options.adopts {
-                    adopt::release_resources(run, &self.expected())
-                } else {
-                    Ok(())
-                }
-            }
+            Task::Install => in_turn([
+                members::restore_marks(run),
+                on_each(all, |host| hosts::install(run, host, &options.program)),
+            ]),
+            Task::Files => in_turn([
+                on_each(all, |host| hosts::files(run, host)),
+                follow_up(|| self.check_configuration(run).map(drop)).only_if(!self.is_checked),
+                adopt::release_resources(run, self.expected()).only_if(options.adopts),
+            ]),
             Task::Form => members::form(run, self.facts_of(lead)),
             Task::ReloadDaemons => members::reload_daemons(run, lead),
-            Task::Configure => backup::remove(run, lead)
-                .and_then(|()| configuration::apply(run, lead, &self.parts[0])),
-            Task::Retry if !run.site.kind().has_services() => Ok(()),
+            Task::Configure => in_turn([
+                backup::remove(run),
+                configuration::apply(run, self.parts[0].clone()),
+            ]),
             Task::Retry => {
                 let devices = all
                     .iter()
-                    .filter_map(|it| services::fencing::device_of(run.site, it));
-                restart::retry_failed(
-                    run,
-                    lead,
-                    &Vec::from_iter(
-                        generated_resources(run)
-                            .into_iter()
-                            .map(|it| it.id)
-                            .chain(devices),
-                    ),
-                )
+                    .filter_map(|host| crate::common::fencing::device_of(run.site, host));
+                let generated = generated_resources(run)
+                    .into_iter()
+                    .map(|resource| resource.id);
+                let retry = restart::retry_failed(run, generated.chain(devices).collect());
+                retry
+                    .unlisted_if(run.is_new_site())
+                    .only_if(run.site.kind().has_services())
             }
-            Task::RemoveOthers => configuration::remove_others(run, lead, &self.parts),
+            Task::RemoveOthers => {
+                configuration::remove_others(run, &self.parts).unlisted_if(run.is_new_site())
+            }
             Task::Service(phase, index) => {
-                let service = &*services::of(run.site)[index];
-                match phase {
-                    Phase::BeforeFiles => service.before_files(run, lead),
-                    Phase::Prepare => service.prepare(run, lead),
-                    Phase::Joined => service.joined(run, lead),
-                    Phase::Refresh => service.refresh(run, lead),
-                    Phase::Settle => service.settle(run, lead),
-                    Phase::Tables => service.tables(run, lead),
-                    Phase::Start => service.start(run, lead),
-                    Phase::Complete => self
-                        .late_restarts(run, service)
-                        .and_then(|()| service.complete(run, lead)),
-                    Phase::Finish => service.finish(run, lead),
-                }
+                let service = &*self.services[index];
+                let late_restarts = follow_up(move || self.late_restarts(run, service));
+                in_turn([
+                    late_restarts.only_if(phase == Phase::Complete),
+                    service.steps(run, phase),
+                ])
             }
         }
     }
 
     /// An instance can start or move between the plan and the writing of its files.
     fn late_restarts(&self, run: &Run<'_>, service: &dyn Service) -> Result<()> {
-        if run.is_plan || run.seen.members.is_empty() || service.restarts().is_empty() {
+        if run.is_new_site() || service.restarts().is_empty() {
             return Ok(());
         }
         let _alone = run.alone();
         for host in run.all_hosts() {
             let due = run.sh(host, &cmd!["due_restarts"])?;
-            let mut due = due.lines().filter(|it| {
-                !self
-                    .plan
-                    .deferred
-                    .contains_key(&((*it).to_owned(), host.to_owned()))
-            });
+            let mut due = due
+                .lines()
+                .filter(|it| !self.plan.deferred.contains_key(&Instance::new(it, host)));
             due.try_for_each(|unit| self.restart(run, service, unit, host))?;
         }
         Ok(())
@@ -243,20 +228,16 @@ impl Round<'_> {
         if !run.is_marked(host, &unit.mark())? {
             return Ok(());
         }
-        run.change(
-            &unit.step(host, "restart"),
-            &Change::to("its files have changed"),
-            || {
-                if run.holds(host, &unit.is_running)? {
-                    if matches!(replication, Replication::Copies | Replication::Majority) {
-                        guard::wait_until_spare(run, self.lead(), &[name.to_owned()], host)?;
-                        service.before_stop(run, host)?;
-                    }
-                    service.restart(run, self.lead(), &unit, host)?;
-                    guard::wait_until_working(run, self.lead(), name, host)?;
+        run.change(&unit.step(host, "restart"), &restart::outdated(), || {
+            if run.succeeds(host, &unit.is_running)? {
+                if matches!(replication, Replication::Copies | Replication::Majority) {
+                    guard::wait_until_spare(run, self.lead(), &[name.to_owned()], host)?;
+                    service.on(run, self.lead(), host, Event::Stopping)?;
                 }
-                run.execute(host, &cmd!["unmark", unit.mark()])
-            },
-        )
+                services::restart(run, self.lead(), service, &unit, host)?;
+                guard::wait_until_working(run, self.lead(), name, host)?;
+            }
+            run.execute(host, &cmd!["unmark", unit.mark()])
+        })
     }
 }

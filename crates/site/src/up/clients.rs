@@ -6,19 +6,20 @@ use super::round::Round;
 use crate::file::Role;
 use crate::host::{Script, cmd};
 use crate::plan::{Action, Phase, Task};
-use crate::services::{self, Service};
+use crate::services::{self, Event, Service};
+use crate::steps::status::Serving;
 use crate::steps::{Change, Step, files, guard, items, require};
-use crate::{Problem, Result};
+use crate::{Error, Result};
 
 impl Round<'_> {
     /// Whether every service ran on all its hosts and was served, when the site was observed.
     pub fn is_settled(&self) -> bool {
-        let (all, controllers) = (items(&self.status["services"]), self.run.controllers());
+        let (all, controllers) = (&self.status.services, self.run.controllers());
         !all.is_empty()
             && all
                 .iter()
-                .all(|it| it["state"] == "served" && it["spare_hosts"] != 0)
-            && items(&self.status["blocked"]).is_empty()
+                .all(|it| it.state == Serving::Served && it.spare_hosts != Some(0))
+            && self.status.blocked.is_empty()
             && self
                 .run
                 .seen
@@ -30,12 +31,12 @@ impl Round<'_> {
     /// Waits until a new client gets each service that was served before the run.
     fn wait_served(&self) -> Result<()> {
         let (run, seen) = (&self.run, &self.run.seen);
-        let served = Vec::from_iter(
-            items(&self.status["services"])
-                .iter()
-                .filter(|it| it["state"] == "served")
-                .map(|it| &it["name"]),
-        );
+        let served = self
+            .status
+            .services
+            .iter()
+            .filter(|service| service.state == Serving::Served);
+        let served = Vec::from_iter(served.map(|service| service.name.as_str()));
         // The probes use TLS before the services do.
         let begins_tls = seen
             .changed()
@@ -59,9 +60,9 @@ impl Round<'_> {
                     &cmd!["quorate", "--json", "watch", "--once"].allowing(6),
                 )?;
                 // The probes get a new password before their accounts do.
-                let failed = items(&answer["probes"])
-                    .iter()
-                    .filter(|it| served.contains(&&it["service"]) && it["is_rejected"] != true);
+                let failed = items(&answer["probes"]).iter().filter(|it| {
+                    served.iter().any(|name| it["service"] == *name) && it["is_rejected"] != true
+                });
                 let errors = Vec::from_iter(failed.filter_map(|it| {
                     Some(format!(
                         "{}: {}",
@@ -80,10 +81,10 @@ impl Round<'_> {
         action: &Action,
         result: Result<Vec<Change>>,
     ) -> Result<Vec<Change>> {
-        let problem = match (&result, action) {
+        let error = match (&result, action) {
             (_, Action::Task(Task::Install) | Action::CopyBackups { .. }) => return result,
             (Ok(changes), _) if changes.is_empty() => return result,
-            (Err(problem), Action::Restart { .. }) => problem.clone(),
+            (Err(error), Action::Restart { .. }) => error.clone(),
             _ => match self.wait_served() {
                 Ok(()) => return result,
                 Err(unserved) => result.err().unwrap_or(unserved),
@@ -95,9 +96,9 @@ impl Round<'_> {
                 Phase::Prepare | Phase::Refresh | Phase::Start,
                 service,
             )) => *service,
-            _ => return Err(problem),
+            _ => return Err(error),
         };
-        let service = &*services::of(self.run.site)[index];
+        let service = &*self.services[index];
         // Only the database accepts two passwords, so these services' earlier files would no longer work.
         let is_rotated = self
             .run
@@ -112,10 +113,10 @@ impl Round<'_> {
                         .any(|it| key.starts_with(it))
             });
         if service.name() == services::backup::PART || is_rotated && service.own_part().is_some() {
-            return Err(problem);
+            return Err(error);
         }
         let outcome = match self.take_back(action, service) {
-            Ok(paths) if paths.is_empty() => return Err(problem),
+            Ok(paths) if paths.is_empty() => return Err(error),
             Ok(paths) => format!(
                 "the earlier {} is in use again",
                 Vec::from_iter(paths).join(", ")
@@ -125,9 +126,9 @@ impl Round<'_> {
                 other.message
             ),
         };
-        Err(Problem {
-            message: format!("{}\n{outcome}", problem.message),
-            ..problem
+        Err(Error {
+            message: format!("{}\n{outcome}", error.message),
+            ..error
         })
     }
 
@@ -153,7 +154,7 @@ impl Round<'_> {
             "putting the earlier files of {} back",
             service.name()
         ));
-        self.task(run, Task::Retry)?;
+        run.perform(self.steps(run, Task::Retry))?;
         if let Action::Restart {
             unit: name,
             host: failed,
@@ -167,7 +168,8 @@ impl Round<'_> {
             outdated.sort_by_key(|it| (works(it.0), it.0 != failed, it.1.name != *name));
             for (host, unit) in outdated {
                 if host == failed && unit.name == *name
-                    || !run.is_marked(host, &unit.mark())? && run.holds(host, &unit.is_running)?
+                    || !run.is_marked(host, &unit.mark())?
+                        && run.succeeds(host, &unit.is_running)?
                 {
                     let guarded = Vec::from_iter(
                         services::replicated(run.site)
@@ -175,10 +177,10 @@ impl Round<'_> {
                             .filter(|it| *it == unit.name),
                     );
                     guard::wait_until_spare(run, lead, &guarded, host)?;
-                    service.before_stop(run, host)?;
+                    service.on(run, lead, host, Event::Stopping)?;
                     // A failing instance may be between two attempts.
                     run.wait(&unit.step(host, "restore").patience_s(60), || {
-                        service.restart(run, lead, &unit, host)
+                        services::restart(run, lead, service, &unit, host)
                     })?;
                 }
                 run.execute(host, &cmd!["unmark", unit.mark()])?;
@@ -195,7 +197,7 @@ impl Round<'_> {
                     ),
                 )
             })?;
-            self.task(run, *task)?;
+            run.perform(self.steps(run, *task))?;
         }
         self.wait_served().map(|()| paths)
     }

@@ -10,8 +10,8 @@ use super::SCRIPTS;
 use crate::file::{Kind, Network, Role, Site};
 use crate::host::{Script, cmd, sh};
 use crate::steps::restart::Unit;
-use crate::steps::{self, Change, Run, Step, require};
-use crate::{Problem, Result, distribution, render, services};
+use crate::steps::{self, Change, ChangeKind, Run, Step, Steps, in_turn, require};
+use crate::{Error, ErrorKind, Result, distribution, render, services};
 
 pub const PROGRAM: &str = "/usr/sbin/quorate";
 
@@ -72,14 +72,14 @@ pub fn distribution_of(release: &str) -> Result<&'static str> {
             "the host runs {}, for which `up` has no packages",
             release.trim()
         );
-        Problem::failed(message, format!("install one of {}", distribution::names()))
+        Error::diagnosed(message, format!("install one of {}", distribution::names()))
     })
 }
 
 /// Finds what would make a later step fail, before anything is changed.
 pub fn inspect(run: &Run<'_>, host: &str, adopts: bool) -> Result<Facts> {
     let step = Step::new(host, "inspect");
-    examine(run, host, adopts).map_err(|problem| run.explain(&step, problem))
+    examine(run, host, adopts).map_err(|error| run.explain(&step, error))
 }
 
 fn examine(run: &Run<'_>, host: &str, adopts: bool) -> Result<Facts> {
@@ -87,23 +87,21 @@ fn examine(run: &Run<'_>, host: &str, adopts: bool) -> Result<Facts> {
     let is_name = |link: &&String| link.parse::<IpAddr>().is_err();
     let to_resolve: Vec<&str> = own.heartbeat.iter().filter(is_name).map(|l| &**l).collect();
     let script = sh!(describe_host, PROGRAM, to_resolve);
-    let output = run
-        .sh(host, &script)
-        .map_err(|problem| match problem.help.is_empty() {
-            true => Problem::failed(problem.message, "log in as root, or pass --sudo"),
-            false => problem,
-        })?;
+    let output = run.sh(host, &script).map_err(|error| match error.kind {
+        ErrorKind::Failed => Error::diagnosed(error.message, "log in as root, or pass --sudo"),
+        _ => error,
+    })?;
     let all = |key: &str| -> Vec<&str> {
         let pairs = output.lines().filter_map(|line| line.split_once(' '));
         pairs.filter(|(k, _)| *k == key).map(|(_, v)| v).collect()
     };
     let first = |key: &str| all(key).first().copied().unwrap_or_default();
     let refuse = |is_wrong: bool, message: String, help: &str| match is_wrong {
-        true => Err(Problem::failed(message, help)),
+        true => Err(Error::diagnosed(message, help)),
         false => Ok(()),
     };
     let table = site.distribution();
-    let is_lacking = !run.holds(host, &is_new_enough(site, host))?;
+    let is_lacking = !run.succeeds(host, &is_new_enough(site, host))?;
     refuse(
         first("user") != "0",
         "the remote user is not root".into(),
@@ -177,14 +175,14 @@ fn examine(run: &Run<'_>, host: &str, adopts: bool) -> Result<Facts> {
             "no interface matches {wanted}; the host has {}",
             interfaces.join(", ")
         );
-        Problem::failed(message, "correct the site file, or configure the interface")
+        Error::diagnosed(message, "correct the site file, or configure the interface")
     })?;
     let updates = all("updates").into_iter().map(|_| format!("{host} installs updates automatically, and a package can restart its service on all hosts at once; turn that off, and use `quorate up --upgrade`"));
     let firewalls = all("firewall").into_iter().map(|it| format!("{host} runs {it}, which must admit the ports that `quorate up --plan` lists, and TCP port 5407"));
     Ok(Facts {
         warnings: updates
             .chain(firewalls)
-            .chain(services::mariadb::overrides::warnings(run, host)?)
+            .chain(super::overrides::warnings(run, host)?)
             .filter(|_| site.kind().has_services())
             .collect(),
         name: host.to_owned(),
@@ -211,11 +209,14 @@ pub fn missing_packages(run: &Run<'_>, host: &str) -> Result<Vec<String>> {
 }
 
 /// Gives a host its packages, users and Quorate.
-pub fn install(run: &Run<'_>, host: &str, executable: &Path) -> Result<()> {
-    packages(run, host)?;
-    users(run, host)?;
-    program(run, host, executable)?;
-    autostart(run, host)
+pub fn install<'a>(run: &'a Run<'a>, host: &'a str, executable: &'a Path) -> Steps<'a> {
+    let needs_packages = !wanted_packages(run.site, host).is_empty();
+    in_turn([
+        packages(run, host).only_if(needs_packages),
+        users(run, host),
+        program(run, host, executable),
+        autostart(run, host),
+    ])
 }
 
 /// Runs a command of the package manager once no other process has its lock, as automatic updates do after a first boot.
@@ -240,30 +241,30 @@ pub fn manage_packages(run: &Run<'_>, host: &str, command: &Script) -> Result<()
     }
 }
 
-fn packages(run: &Run<'_>, host: &str) -> Result<()> {
-    if wanted_packages(run.site, host).is_empty() {
-        return Ok(());
-    }
-    run.ensure(
-        &Step::new(host, "packages").hint("check the host's package sources"),
-        || {
-            let missing = missing_packages(run, host)?.join(" ");
-            Ok(Change::unless(
-                missing.is_empty(),
-                &format!("install {missing}"),
-            ))
-        },
-        || {
-            manage_packages(
-                run,
-                host,
-                &cmd!["install_packages", missing_packages(run, host)?],
-            )
-        },
-    )
+fn packages<'a>(run: &'a Run<'a>, host: &'a str) -> Steps<'a> {
+    Step::new(host, "packages")
+        .hint("check the host's package sources")
+        .ensure(
+            move || {
+                let missing = missing_packages(run, host)?;
+                let change = Change::unless(
+                    missing.is_empty(),
+                    &format!("install {}", missing.join(" ")),
+                );
+                Ok(change.map(|change| change.of_kind(ChangeKind::Packages(missing.len()))))
+            },
+            move || {
+                manage_packages(
+                    run,
+                    host,
+                    &cmd!["install_packages", missing_packages(run, host)?],
+                )
+            },
+        )
 }
 
-pub fn users(run: &Run<'_>, host: &str) -> Result<()> {
+fn users<'a>(run: &'a Run<'a>, host: &'a str) -> Steps<'a> {
+    let mut all = Vec::new();
     let (site, services) = (run.site, services::on(run.site, host));
     let options = [
         "--system",
@@ -276,51 +277,48 @@ pub fn users(run: &Run<'_>, host: &str) -> Result<()> {
         .iter()
         .flat_map(|it| it.users(site, site.hosts[host].role))
     {
-        run.ensure_that(
+        all.push(run.ensure_that(
             &Step::new(host, format!("user {user}")),
             &cmd!["getent", "passwd", user],
             "create it",
             &cmd!["useradd", options, "--home-dir", home, user],
-        )?;
+        ));
     }
     for group in services.iter().flat_map(|it| it.groups()) {
-        run.ensure_that(
+        all.push(run.ensure_that(
             &Step::new(host, format!("group {group}")),
             &cmd!["getent", "group", group],
             "create it",
             &cmd!["groupadd", "--system", "--", group],
-        )?;
+        ));
     }
-    Ok(())
+    in_turn(all)
 }
 
-pub fn files(run: &Run<'_>, host: &str) -> Result<()> {
-    match &render::files(run.site, run.secrets, host)[..] {
-        [] => Ok(()),
-        files => steps::files::write(run, &Step::new(host, "files"), files),
-    }
+pub fn files<'a>(run: &'a Run<'a>, host: &'a str) -> Steps<'a> {
+    let files = render::files(run.site, run.secrets, host);
+    let has_files = !files.is_empty();
+    steps::files::write(run, &Step::new(host, "files"), files).only_if(has_files)
 }
 
 pub fn upload_program(run: &Run<'_>, host: &str, executable: &Path, path: &str) -> Result<()> {
-    let bytes = std::fs::read(executable).map_err(|error| {
-        Problem::failed(format!("cannot read {}: {error}", executable.display()), "")
-    })?;
+    let bytes = std::fs::read(executable)
+        .map_err(|error| Error::failed(format!("cannot read {}: {error}", executable.display())))?;
     run.hosts.upload(host, path, &bytes)
 }
 
 /// Copies the running executable to a host that has no Quorate, or an earlier copy that is too old for the site. A package is never replaced.
-pub fn program(run: &Run<'_>, host: &str, executable: &Path) -> Result<()> {
+fn program<'a>(run: &'a Run<'a>, host: &'a str, executable: &'a Path) -> Steps<'a> {
     let step = Step::new(host, "quorate").hint("install Quorate's package on the host");
-    let is_installed = || run.holds(host, &is_new_enough(run.site, host));
-    run.ensure(
-        &step,
-        || {
+    let is_installed = move || run.succeeds(host, &is_new_enough(run.site, host));
+    step.ensure(
+        move || {
             Ok(Change::unless(
                 is_installed()?,
                 "copy this executable, its units and its agents",
             ))
         },
-        || {
+        move || {
             // A name for each run, so that the upload of an interrupted run cannot write into this one's file.
             let partial = format!("{PROGRAM}.part{}", std::process::id());
             upload_program(run, host, executable, &partial)?;
@@ -347,7 +345,7 @@ pub fn program(run: &Run<'_>, host: &str, executable: &Path) -> Result<()> {
 }
 
 /// The cluster starts the services, so systemd must not.
-pub fn autostart(run: &Run<'_>, host: &str) -> Result<()> {
+pub fn autostart<'a>(run: &'a Run<'a>, host: &'a str) -> Steps<'a> {
     let (site, services) = (run.site, services::on(run.site, host));
     let units = Vec::from_iter(
         services
@@ -355,7 +353,7 @@ pub fn autostart(run: &Run<'_>, host: &str) -> Result<()> {
             .flat_map(|it| it.units(site, site.hosts[host].role)),
     );
     if units.is_empty() {
-        return Ok(());
+        return Steps::default();
     }
     // The site writes some units itself.
     let files = Vec::from_iter(
@@ -371,13 +369,13 @@ pub fn autostart(run: &Run<'_>, host: &str) -> Result<()> {
         units.join("|"),
         Vec::from_iter(units.iter().filter(is_packaged)),
     );
-    run.ensure_that(
+    let dependencies = run.ensure_that(
         &Step::new(host, "unit dependencies"),
         &sh!(override_wants, "check", names, packaged),
         "keep systemd from starting the cluster's services",
         &sh!(override_wants, "write", names, packaged),
-    )?;
-    let find = || -> Result<[Vec<String>; 2]> {
+    );
+    let find = move || -> Result<[Vec<String>; 2]> {
         let output = run.sh(host, &sh!(units_outside_the_cluster, units))?;
         let with = |state| {
             output
@@ -386,33 +384,36 @@ pub fn autostart(run: &Run<'_>, host: &str) -> Result<()> {
         };
         Ok(["enabled ", "running "].map(|state| with(state).map(str::to_owned).collect()))
     };
-    run.ensure(
-        &Step::new(host, "autostart"),
-        || {
-            let [enabled, running] = find()?.map(|units| units.join(" "));
-            let question = (!running.is_empty()).then(|| {
+    let find_again = find.clone();
+    let disable = Step::new(host, "autostart")
+        .usually("disable the units that the cluster runs")
+        .ensure(
+            move || {
+                let [enabled, running] = find()?.map(|units| units.join(" "));
+                let question = (!running.is_empty()).then(|| {
                 format!(
                     "these services are running outside the cluster and will be stopped: {running}"
                 )
             });
-            let is_done = enabled.is_empty() && running.is_empty();
-            let summary = format!(
-                "disable {}",
-                if enabled.is_empty() {
-                    &running
-                } else {
-                    &enabled
-                }
-            );
-            Ok(Change::unless(is_done, &summary).map(|change| change.asking(question)))
-        },
-        || {
-            let [enabled, running] = find()?;
-            let disable = enabled
-                .iter()
-                .map(|unit| cmd!["systemctl", "-q", "disable", unit]);
-            let stop = running.iter().map(|unit| cmd!["systemctl", "stop", unit]);
-            run.execute(host, &disable.chain(stop).collect())
-        },
-    )
+                let is_done = enabled.is_empty() && running.is_empty();
+                let summary = format!(
+                    "disable {}",
+                    if enabled.is_empty() {
+                        &running
+                    } else {
+                        &enabled
+                    }
+                );
+                Ok(Change::unless(is_done, &summary).map(|change| change.asking(question)))
+            },
+            move || {
+                let [enabled, running] = find_again()?;
+                let disable = enabled
+                    .iter()
+                    .map(|unit| cmd!["systemctl", "-q", "disable", unit]);
+                let stop = running.iter().map(|unit| cmd!["systemctl", "stop", unit]);
+                run.execute(host, &disable.chain(stop).collect())
+            },
+        );
+    in_turn([dependencies, disable])
 }

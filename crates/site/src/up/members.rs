@@ -2,14 +2,17 @@
 
 use std::time::Duration;
 
-use serde_json::Value;
+use quorate_problem::Code;
 
 use super::SCRIPTS;
 use super::hosts::{Facts, daemon};
 use crate::host::{Script, cmd, sh};
-use crate::services;
-use crate::steps::{Run, Step, configuration, guard, items, poll, require};
-use crate::{Problem, Result};
+use crate::services::{self, Event};
+use crate::steps::status::{self, Serving};
+use crate::steps::{
+    Run, Step, Steps, configuration, follow_up, guard, in_turn, mark, on_each, poll, require,
+};
+use crate::{Error, Result};
 
 /// The daemon's own default for a drain.
 const DRAIN_S: u64 = 120;
@@ -43,7 +46,7 @@ pub fn first_server<'a>(run: &Run<'_>, facts: &'a [Facts]) -> Result<&'a str> {
     let site = run.site;
     for host in facts {
         if let Some(other) = host.cluster.as_ref().filter(|name| **name != site.name) {
-            return Err(Problem::failed(
+            return Err(Error::diagnosed(
                 format!(
                     "{} belongs to the cluster `{other}`, not to `{}`",
                     host.name, site.name
@@ -61,19 +64,24 @@ pub fn first_server<'a>(run: &Run<'_>, facts: &'a [Facts]) -> Result<&'a str> {
     let is_new = facts.iter().all(|host| host.cluster.is_none());
     let lead = member.or(servers().next().filter(|_| is_new));
     lead.map(|host| host.name.as_str()).ok_or_else(|| {
-        Problem::failed(
+        Error::diagnosed(
             "only a witness is left of the cluster",
             "save its configuration with `quorate backup`, and run `quorate leave --wipe` on it",
         )
     })
 }
 
-fn node(run: &Run<'_>, lead: &str, name: &str) -> Result<Option<Value>> {
-    let status = run.status(lead)?;
-    Ok(items(&status["nodes"])
-        .iter()
-        .find(|node| node["name"] == name)
-        .cloned())
+/// Records the marks that were deleted from hosts whose services work.
+pub fn restore_marks<'a>(run: &'a Run<'a>) -> Steps<'a> {
+    in_turn(run.seen.implied_marks.iter().map(|implied| {
+        let step = Step::new(&implied.host, format!("record of the {}", implied.name));
+        run.ensure_that(
+            &step,
+            &cmd!["is_marked", implied.name],
+            "restore it",
+            &mark(implied.name),
+        )
+    }))
 }
 
 fn identity(host: &Facts) -> Vec<String> {
@@ -87,7 +95,7 @@ fn identity(host: &Facts) -> Vec<String> {
         .collect()
 }
 
-pub fn form(run: &Run<'_>, lead: &Facts) -> Result<()> {
+pub fn form<'a>(run: &'a Run<'a>, lead: &'a Facts) -> Steps<'a> {
     let (site, lengthen) = (run.site, lengthen_drain(run));
     let init = cmd![
         "quorate",
@@ -98,45 +106,38 @@ pub fn form(run: &Run<'_>, lead: &Facts) -> Result<()> {
         "--detection-ms",
         site.detection_ms
     ];
-    run.ensure_that(
+    let create = run.ensure_that(
         &step(&lead.name, "cluster"),
         &cmd!["is_member"],
         "create it",
         &init.then(lengthen.clone()),
-    )?;
+    );
     let mut members = run.all_hosts();
     members.retain(|it| {
         *it == lead.name || run.seen.enrolled.contains(*it) && run.seen.members.contains_key(*it)
     });
-    if lengthen != Script::default() {
-        let script = daemon().request().then(lengthen);
-        run.each(&members, |host| {
-            run.ensure_that(
-                &step(host, "drain time"),
-                &sh!(has_other_drain_time, DRAIN_S),
-                "let the database finish its stop",
-                &script,
-            )
-        })?;
-    }
-    start_daemons(run, &lead.name, &members)
+    let has_resources = lengthen != Script::default();
+    let script = daemon().request().then(lengthen);
+    let lengthen = on_each(members.clone(), |host| {
+        let (step, is_done) = (step(host, "drain time"), sh!(has_other_drain_time, DRAIN_S));
+        run.ensure_that(&step, &is_done, "let the database finish its stop", &script)
+    });
+    in_turn([
+        create,
+        lengthen.only_if(has_resources),
+        start_daemons(run, &lead.name, members),
+    ])
 }
 
-pub fn start_daemons(run: &Run<'_>, lead: &str, members: &[&str]) -> Result<()> {
-    run.each(members, |host| {
-        run.ensure_that(
-            &step(host, "daemon"),
-            &cmd!["is_enabled_and_active", "quorate"],
-            "start it",
-            &start(),
-        )
-    })?;
-    run.wait(&step(lead, "quorum"), || {
-        require(
-            run.status(lead)?["has_quorum"] == true,
-            "the cluster has no quorum",
-        )
-    })
+pub fn start_daemons<'a>(run: &'a Run<'a>, lead: &'a str, members: Vec<&'a str>) -> Steps<'a> {
+    let is_started = cmd!["is_enabled_and_active", "quorate"];
+    let has_quorum = move || require(run.status(lead)?.has_quorum, "the cluster has no quorum");
+    in_turn([
+        on_each(members, |host| {
+            run.ensure_that(&step(host, "daemon"), &is_started, "start it", &start())
+        }),
+        follow_up(move || run.wait(&step(lead, "quorum"), has_quorum)),
+    ])
 }
 
 pub fn join(run: &Run<'_>, lead: &str, host: &Facts) -> Result<()> {
@@ -157,17 +158,16 @@ pub fn join(run: &Run<'_>, lead: &str, host: &Facts) -> Result<()> {
         &join.quietly().then(lengthen_drain(run)).then(start()),
     )?;
     poll(Duration::from_secs(30), || {
-        require(
-            node(run, lead, name)?.is_some_and(|it| it["is_online"] == true),
-            "it is not online",
-        )
+        require(run.status(lead)?.is_online(name), "it is not online")
     })
 }
 
 /// Waits until every service can do without a host.
 pub fn spare(run: &Run<'_>, lead: &str, host: &str) -> Result<()> {
     guard::wait_until_spare(run, lead, &services::replicated(run.site), host)?;
-    super::each_service(run, |it| it.before_stop(run, host))
+    services::of(run.site)
+        .iter()
+        .try_for_each(|service| service.on(run, lead, host, Event::Stopping))
 }
 
 /// Puts a host in standby, and waits until nothing runs there.
@@ -176,12 +176,8 @@ pub fn drain(run: &Run<'_>, lead: &str, host: &str) -> Result<()> {
     let step = Step::new(lead, format!("{host} drained")).log(cmd!["quorate", "status"]);
     run.wait(&step.patience_s(900), || {
         let status = run.status(lead)?;
-        let mut active = items(&status["resources"])
-            .iter()
-            .flat_map(|it| items(&it["active"]));
-        let left = active
-            .find(|it| it["node"] == host)
-            .and_then(|it| it["id"].as_str());
+        let left = status.instances().find(|instance| instance.node == host);
+        let left = left.map(|instance| instance.id.as_str());
         require(
             left.is_none(),
             format!("{} is still active", left.unwrap_or_default()),
@@ -193,10 +189,13 @@ pub fn drain(run: &Run<'_>, lead: &str, host: &str) -> Result<()> {
 pub fn remove(run: &Run<'_>, lead: &str, host: &str) -> Result<()> {
     // The fencing of a host that has just died may be in progress.
     poll(Duration::from_secs(60), || {
-        if node(run, lead, host)?.is_some() {
+        if run.status(lead)?.node(host).is_some() {
             run.execute(lead, &cmd!["quorate", "--yes", "remove", host])?;
         }
-        require(node(run, lead, host)?.is_none(), "it is still a member")
+        require(
+            run.status(lead)?.node(host).is_none(),
+            "it is still a member",
+        )
     })?;
     let has_left = run.seen.members[host].is_online && !run.site.hosts.contains_key(host);
     if has_left
@@ -219,13 +218,13 @@ pub fn reset(run: &Run<'_>, host: &str) -> Result<()> {
 }
 
 /// Restarts each daemon whose executable `up` has replaced. Resources keep running.
-pub fn reload_daemons(run: &Run<'_>, lead: &str) -> Result<()> {
-    daemon().in_turn(run, "reload", |host| {
+pub fn reload_daemons<'a>(run: &'a Run<'a>, lead: &'a str) -> Steps<'a> {
+    daemon().in_turn(run, "reload", move |host| {
         run.execute(host, &sh!(reload_daemon))?;
         let step = Step::new(host, "daemon ready").journal(&["quorate"]);
         run.wait(&step.patience_s(60), || {
-            let is_online = node(run, lead, host)?.is_some_and(|it| it["is_online"] == true);
-            let has_quorum = run.status(host)?["has_quorum"] == true;
+            let is_online = run.status(lead)?.is_online(host);
+            let has_quorum = run.status(host)?.has_quorum;
             require(is_online && has_quorum, "the node has not rejoined")
         })
     })
@@ -239,11 +238,10 @@ pub fn verify_served(run: &Run<'_>, lead: &str) -> Result<()> {
             .hint("follow the advice of `quorate status`")
             .patience_s(60),
         || {
-            let status = run.status(lead)?;
-            let unserved = items(&status["services"])
-                .iter()
-                .find(|it| it["state"] == "not-served" && it["name"] != "backups")
-                .and_then(|it| it["name"].as_str());
+            let mut services = run.status(lead)?.services.into_iter();
+            let unserved = services
+                .find(|it| it.state == Serving::NotServed && it.name != "backups")
+                .map(|service| service.name);
             require(
                 unserved.is_none(),
                 format!("{} is not served", unserved.unwrap_or_default()),
@@ -253,38 +251,35 @@ pub fn verify_served(run: &Run<'_>, lead: &str) -> Result<()> {
 }
 
 /// Problems with the database's content or its past. They last until an operator decides.
-pub const DATA_PROBLEMS: &[&str] = &[
-    "backup-lost",
-    "import-stopped",
-    "galera-accounts-differ",
-    "galera-schemas-differ",
-    "galera-tables-unreadable",
-    "galera-not-replicated",
-    "galera-events-idle",
-    "galera-definers-missing",
+pub const DATA_PROBLEMS: &[Code] = &[
+    Code::BackupLost,
+    Code::ImportStopped,
+    Code::GaleraAccountsDiffer,
+    Code::GaleraSchemasDiffer,
+    Code::GaleraTablesUnreadable,
+    Code::GaleraNotReplicated,
+    Code::GaleraEventsIdle,
+    Code::GaleraDefinersMissing,
 ];
 
 /// Waits until nothing needs attention. Problems with a `tolerated` code are only warnings.
-pub fn verify(run: &Run<'_>, lead: &str, tolerated: &[&str]) -> Result<()> {
+pub fn verify(run: &Run<'_>, lead: &str, tolerated: &[Code]) -> Result<()> {
     let step = Step::new(lead, "status")
         .log(cmd!["quorate", "status"])
         .hint("follow the advice of `quorate status`")
         .patience_s(60);
     run.wait(&step, || {
-        if run.holds(lead, &cmd!["quorate", "status"])? {
+        if run.succeeds(lead, &cmd!["quorate", "status"])? {
             return Ok(());
         }
         let status = run.status(lead)?;
-        let text = |it: &serde_json::Value| {
-            ["what", "why"]
-                .map(|key| it[key].as_str().unwrap_or_default())
-                .join(": ")
-        };
-        let (lasting, others): (Vec<_>, Vec<_>) = items(&status["blocked"])
+        let text = |it: &status::Problem| format!("{}: {}", it.what, it.why);
+        let (lasting, others): (Vec<_>, Vec<_>) = status
+            .blocked
             .iter()
-            .partition(|it| tolerated.iter().any(|code| it["code"] == *code));
+            .partition(|it| it.is_one_of(tolerated));
         require(
-            others.is_empty() && !lasting.is_empty() && status["has_quorum"] == true,
+            others.is_empty() && !lasting.is_empty() && status.has_quorum,
             format!(
                 "the cluster needs attention: {}",
                 others.first().map(|it| text(it)).unwrap_or_default()

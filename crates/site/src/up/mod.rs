@@ -8,9 +8,11 @@ mod clients;
 mod hosts;
 mod members;
 mod observe;
+mod overrides;
 mod preflight;
 mod round;
 mod sizes;
+mod summary;
 mod upgrade;
 
 use std::collections::BTreeMap;
@@ -23,26 +25,36 @@ use quorate_model::crm;
 pub use crate::plan::record::{Place, Record, Revision};
 pub use crate::steps::{Change, Operator, Progress};
 pub(crate) use hosts::wanted_packages;
+pub use summary::plan_text;
 
 use crate::file::Site;
 use crate::host::{Access, Connected, Lock, Remote, sh};
 use crate::plan::Observed;
 use crate::secrets::Secrets;
+use crate::services::security;
 use crate::services::shared_disk::Storage;
-use crate::services::{self, Service, security};
 use crate::steps::{Run, Step, side_by_side};
-use crate::{Problem, ProblemKind, Result, render};
+use crate::{Error, ErrorKind, Result, render};
 use round::Round;
 
 const SCRIPTS: &str = include_str!("scripts.sh");
+
+/// Whether the hosts are changed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Mode {
+    /// Show the plan, and change nothing.
+    Plan,
+    /// Carry the plan out.
+    Apply,
+}
 
 /// How to run.
 #[derive(Debug)]
 pub struct Options {
     /// How to reach the hosts.
     pub access: Access,
-    /// Change nothing.
-    pub is_plan: bool,
+    /// Whether the hosts are changed.
+    pub mode: Mode,
     /// Take over from a running Pacemaker.
     pub adopts: bool,
     /// Pacemaker's configuration as `import` read it.
@@ -54,7 +66,7 @@ pub struct Options {
     /// Afterwards, update the packages on one host after the other.
     pub upgrades: bool,
     /// Apply files that undo later changes, or that fail their verification.
-    pub insists: bool,
+    pub is_forced: bool,
     /// Install the services, and leave their databases empty.
     pub awaits_import: bool,
     /// The user, the machine and the path of the site file.
@@ -70,7 +82,7 @@ struct Job<'a> {
     own: Option<&'a str>,
     connected: &'a Connected,
     /// The hosts that do not answer, each with the reason.
-    unreachable: BTreeMap<String, Problem>,
+    unreachable: BTreeMap<String, Error>,
     locks: Vec<Lock>,
 }
 
@@ -113,9 +125,12 @@ pub fn up(
         .zip(measured)
         .map(|(stated, measured)| stated.or(measured));
     let mut run = Run::new(&site, secrets, &connected, operator);
-    (run.erasable, run.restores, run.insists) =
-        (&options.format, options.restore.as_ref(), options.insists);
+    (run.erasable, run.restores, run.is_forced) =
+        (&options.format, options.restore.as_ref(), options.is_forced);
     run.seen = seen;
+    if options.upgrades {
+        run.command = "quorate up --upgrade";
+    }
     let lock = |host| {
         Lock::take(&connected, host, &options.by, || {
             run.waiting(
@@ -127,7 +142,7 @@ pub fn up(
     let locks = run
         .all_hosts()
         .into_iter()
-        .filter(|_| !options.is_plan)
+        .filter(|_| options.mode == Mode::Apply)
         .map(lock)
         .collect::<Result<_>>()?;
     let job = Job {
@@ -139,7 +154,7 @@ pub fn up(
     };
 
     // The operator has agreed to the update that an interrupted run has left in standby.
-    if options.upgrades && !options.is_plan {
+    if options.upgrades && options.mode == Mode::Apply {
         upgrade::resume(&run)?;
     }
     upgrade::refuse_if_unfinished(&run, options.upgrades)?;
@@ -149,10 +164,8 @@ pub fn up(
     if options.upgrades {
         planned.extend(upgrade::plan(&round.run)?);
     }
-    if options.is_plan {
-        planned
-            .iter()
-            .for_each(|it| operator.show(Progress::Planned, it));
+    if options.mode == Mode::Plan {
+        operator.show_plan(&planned);
         if let Some(measured) = measured {
             operator.inform(&sizes::table(&site, measured));
         }
@@ -171,7 +184,7 @@ pub fn up(
     measured.map(|it| sizes::store(&run, it)).transpose()?;
     round.finish()?;
     if options.upgrades {
-        upgrade::all(&run)?;
+        run.perform(upgrade::steps(&run)?)?;
     }
     changes.extend(run.into_changes());
     Ok(changes)
@@ -181,26 +194,26 @@ fn check_options(site: &Site, options: &Options) -> Result<()> {
     let disks = Vec::from_iter(site.storage.iter().flat_map(Storage::all_disks));
     if let Some(unknown) = options.format.iter().find(|wwid| !disks.contains(wwid)) {
         let message = format!("--format names `{unknown}`, which is not a disk of the site");
-        return Err(Problem::input(
+        return Err(Error::input(
             message,
             "give a WWID from [storage] in the site file",
         ));
     }
     if options.adopts && site.kind().has_services() {
         let help = "create the site file with `quorate import`";
-        return Err(Problem::input(
+        return Err(Error::input(
             "--adopt needs a site of servers, without controllers or [storage]",
             help,
         ));
     }
     if options.restore.is_some() && site.backup.is_none() {
-        return Err(Problem::input(
+        return Err(Error::input(
             "--restore needs a site with [backup]",
             "use the site file of the lost site",
         ));
     }
     if options.upgrades && !site.kind().has_services() {
-        return Err(Problem::input(
+        return Err(Error::input(
             "--upgrade needs a site with controllers or [storage]",
             "put each server in standby, update its packages, and run `quorate online`",
         ));
@@ -209,20 +222,20 @@ fn check_options(site: &Site, options: &Options) -> Result<()> {
 }
 
 /// The site on the distribution that its hosts run, and the hosts that do not answer.
-fn reach(run: &Run<'_>) -> Result<(Site, BTreeMap<String, Problem>)> {
+fn reach(run: &Run<'_>) -> Result<(Site, BTreeMap<String, Error>)> {
     let (all, mut unreachable, mut detected) = (run.all_hosts(), BTreeMap::new(), None);
     for (host, answer) in all
         .iter()
         .zip(side_by_side(&all, |host| run.sh(host, &sh!(print_release))))
     {
-        let explain = |problem| {
+        let explain = |error| {
             run.explain(
                 &Step::new(host, "inspect").hint("log in as root, or pass --sudo"),
-                problem,
+                error,
             )
         };
         match answer {
-            Err(problem) => drop(unreachable.insert((*host).to_owned(), explain(problem))),
+            Err(error) => drop(unreachable.insert((*host).to_owned(), explain(error))),
             Ok(release)
                 if detected.is_none()
                     && run.site.assumed_distribution().is_some()
@@ -264,16 +277,12 @@ fn ask(mut planned: Vec<Change>, operator: &dyn Operator) -> Result<Vec<Change>>
     {
         return Ok(planned);
     }
-    Err(Problem {
-        kind: ProblemKind::NotConfirmed,
-        message: format!("not confirmed, so nothing was changed:{list}"),
-        help: "answer `yes`, or pass --yes; --plan shows the differences".into(),
-    })
-}
-
-/// Runs one step of every service.
-fn each_service(run: &Run<'_>, step: impl Fn(&dyn Service) -> Result<()>) -> Result<()> {
-    services::of(run.site).iter().try_for_each(|it| step(&**it))
+    let help = "answer `yes`, or pass --yes; --plan shows the differences";
+    Err(Error::new(
+        ErrorKind::NotConfirmed,
+        format!("not confirmed, so nothing was changed:{list}"),
+        help,
+    ))
 }
 
 /// The services' primitives, without fence devices.

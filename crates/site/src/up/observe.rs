@@ -1,93 +1,78 @@
-//! Reads the cluster, its record of the site, and what the operator has stopped.
+//! Reads the cluster, its record of the site, and what the operator has stopped. It changes nothing.
 
 use serde_json::Value;
 
 use super::hosts::Facts;
 use super::{Job, Record, generated_resources, members};
+use crate::common::{galera, haproxy, keystone, memcached, rabbitmq, shared_disk};
 use crate::file::Kind;
 use crate::host::{cmd, locked};
-use crate::plan::{Member, Observed};
-use crate::services::{self, galera, haproxy, keystone, memcached, rabbitmq, shared_disk};
-use crate::steps::{Run, guard, insist, items, side_by_side};
-use crate::{Problem, Result, secrets};
+use crate::plan::{Drained, Instance, Mark, Member, Observed};
+use crate::steps::status::Status;
+use crate::steps::{Run, guard, refuse_unless, side_by_side};
+use crate::{Error, Result, secrets, services};
 
-fn text(value: &Value) -> String {
-    value.as_str().unwrap_or_default().to_owned()
+/// The hosts that have a member's data.
+pub fn enrolled(facts: &[Facts]) -> Vec<&str> {
+    let members = facts.iter().filter(|host| host.cluster.is_some());
+    members.map(|host| host.name.as_str()).collect()
 }
 
-/// The status as a member with quorum sees it, and that member.
-fn status_of(run: &Run<'_>, facts: &[Facts]) -> Option<(String, Value)> {
-    let enrolled = facts.iter().filter(|it| it.cluster.is_some());
-    enrolled
-        .filter_map(|it| Some((it.name.clone(), run.status(&it.name).ok()?)))
-        .find(|it| it.1["has_quorum"] == true)
+/// The first member that has quorum, and the status that it reports.
+pub fn with_quorum<'f>(run: &Run<'_>, facts: &'f [Facts]) -> Option<(&'f str, Status)> {
+    let mut answers = enrolled(facts)
+        .into_iter()
+        .filter_map(|host| Some((host, run.status(host).ok()?)));
+    answers.find(|(_, status)| status.has_quorum)
 }
 
-/// Returns what was seen, the record and the output of `quorate status`. Only a cluster without quorum is changed: its daemons are started.
-pub fn cluster(job: &Job<'_>, run: &Run<'_>, facts: &[Facts]) -> Result<(Observed, Record, Value)> {
-    let (site, mut found) = (run.site, status_of(run, facts));
-    let enrolled = Vec::from_iter(
-        facts
-            .iter()
-            .filter(|it| it.cluster.is_some())
-            .map(|it| it.name.as_str()),
+/// `found` is the result of [`with_quorum`]. Returns what was seen, the record and the status.
+pub fn cluster(
+    job: &Job<'_>,
+    run: &Run<'_>,
+    facts: &[Facts],
+    found: Option<(&str, Status)>,
+) -> Result<(Observed, Record, Status)> {
+    let (site, enrolled, first) = (
+        run.site,
+        enrolled(facts),
+        members::first_server(run, facts)?,
     );
-    if let Some(problem) = job.unreachable.values().next().filter(|_| found.is_none()) {
-        return Err(problem.clone());
-    }
-    let first = members::first_server(run, facts)?;
-    if found.is_none() && !enrolled.is_empty() && !job.options.is_plan {
-        members::start_daemons(run, first, &enrolled)?;
-        found = status_of(run, facts);
-    }
     let mut seen = Observed {
         absent: run.seen.absent.clone(),
         enrolled: enrolled.iter().map(|it| (*it).to_owned()).collect(),
         ..Observed::default()
     };
-    let mut record = found
-        .as_ref()
-        .map(|it| read_record(run, &it.0))
-        .transpose()?
-        .unwrap_or_default();
-    let status = found.unwrap_or_default().1;
-    let member = |it: &Value| {
-        (
-            text(&it["name"]),
-            Member {
-                is_online: it["is_online"] == true,
-                is_witness: it["is_witness"] == true,
-            },
-        )
+    let (mut record, status) = match found {
+        Some((host, status)) => (read_record(run, host)?, status),
+        None => Default::default(),
     };
-    seen.members = items(&status["nodes"]).iter().map(member).collect();
-    if status.is_null() {
-        seen.members = seen
-            .enrolled
-            .iter()
-            .map(|it| {
-                (
-                    it.clone(),
-                    Member {
-                        is_online: false,
-                        is_witness: site.hosts[it].role.is_witness(),
-                    },
-                )
-            })
-            .collect();
+    for node in &status.nodes {
+        let member = Member {
+            is_online: node.is_online,
+            is_witness: node.is_witness,
+        };
+        seen.members.insert(node.name.clone(), member);
     }
-    if let Some((_, problem)) = job
+    for host in enrolled.iter().filter(|_| !status.has_quorum) {
+        let member = Member {
+            is_online: false,
+            is_witness: site.hosts[*host].role.is_witness(),
+        };
+        seen.members.insert((*host).to_owned(), member);
+    }
+    if let Some((_, error)) = job
         .unreachable
         .iter()
         .find(|it| seen.members.get(it.0).is_none_or(|it| it.is_online))
     {
-        return Err(problem.clone());
+        return Err(error.clone());
     }
     seen.replicas = guard::replicas(&status, &services::replicated(site));
-    if !record.settings.is_empty() && !job.options.is_plan {
-        restore_marks(run, &seen)?;
+    if !record.settings.is_empty() {
+        seen.implied_marks = implied_marks(&seen);
     }
-    seen.writer = status["galera"][0]["writer"].as_str().map(str::to_owned);
+    seen.writer = status.writer().map(str::to_owned);
     if site.kind().has_services() {
         note_stopped(run, &status, &mut seen)?;
     }
@@ -104,15 +89,15 @@ pub fn cluster(job: &Job<'_>, run: &Run<'_>, facts: &[Facts]) -> Result<(Observe
         .max_by_key(|it| (seen.serves(it), has_data(it), seen.members[**it].is_online))
         .unwrap_or(&first))
     .to_owned();
-    insist(
+    refuse_unless(
         seen.members.is_empty() || seen.members.contains_key(&seen.lead),
         "the site file has none of the cluster's servers",
         "keep one until the new ones have joined",
     )?;
-    if let Some((why, help)) = seen.resting.get(&seen.lead) {
-        return Err(Problem::failed(
-            format!("{why}, and no other server runs the services"),
-            help,
+    if let Some(Drained { reason, fix }) = seen.drained.get(&seen.lead) {
+        return Err(Error::diagnosed(
+            format!("{reason}, and no other server runs the services"),
+            fix,
         ));
     }
 
@@ -137,35 +122,36 @@ pub fn cluster(job: &Job<'_>, run: &Run<'_>, facts: &[Facts]) -> Result<(Observe
     for (host, units) in all.iter().zip(side_by_side(&all, |host| {
         run.sh(host, &cmd!["due_restarts"])
     })) {
-        seen.due.extend(
-            units?
-                .lines()
-                .map(|unit| (unit.to_owned(), (*host).to_owned())),
-        );
+        seen.due
+            .extend(units?.lines().map(|unit| Instance::new(unit, host)));
     }
-    services::of(site)
-        .iter()
-        .try_for_each(|it| it.observe(run, &mut seen))?;
+    let mut run = run.clone();
+    run.seen = seen.clone().into();
+    for service in services::of(site) {
+        service.observe(&run, &mut seen)?;
+    }
     Ok((seen, record, status))
 }
 
 /// An instance that works in the cluster has the site's data. If its mark was deleted, that data would be moved aside as foreign.
-fn restore_marks(run: &Run<'_>, seen: &Observed) -> Result<()> {
+fn implied_marks(seen: &Observed) -> Vec<Mark> {
+    let mut marks = Vec::new();
     for (resource, name) in [
         (galera::RESOURCE, galera::PREPARED),
         (rabbitmq::UNIT, rabbitmq::PREPARED),
     ] {
-        let mut hosts = run.all_hosts();
-        hosts.retain(|host| {
-            seen.enrolled.contains(*host)
-                && seen
-                    .replicas
-                    .get(resource)
-                    .is_some_and(|it| it.working.contains(*host))
-        });
-        run.execute_on(&hosts, &cmd!["restore_mark", name])?;
+        let working = seen
+            .replicas
+            .get(resource)
+            .into_iter()
+            .flat_map(|replicas| &replicas.working);
+        let own = working.filter(|host| seen.enrolled.contains(*host));
+        marks.extend(own.map(|host| Mark {
+            host: host.clone(),
+            name,
+        }));
     }
-    Ok(())
+    marks
 }
 
 /// An earlier version lacks the verb, and exits with 2.
@@ -176,52 +162,43 @@ fn read_record(run: &Run<'_>, host: &str) -> Result<Record> {
 }
 
 /// Fails if the other steps need something that the operator has stopped.
-fn note_stopped(run: &Run<'_>, status: &Value, seen: &mut Observed) -> Result<()> {
+fn note_stopped(run: &Run<'_>, status: &Status, seen: &mut Observed) -> Result<()> {
     let site = run.site;
-    insist(
-        status["is_stopping_all"] != true,
+    refuse_unless(
+        !status.is_stopping_all,
         "all resources are stopped",
         "run `quorate property stop-all-resources=false`",
     )?;
-    seen.unmanaged = (status["is_maintenance"] == true).then(|| "the cluster".to_owned());
-    for node in items(&status["nodes"]) {
-        let name = text(&node["name"]);
-        if node["is_maintenance"] == true {
-            seen.unmanaged.get_or_insert_with(|| name.clone());
-        }
-        if node["is_standby"] == true && seen.enrolled.contains(&name) {
-            seen.resting.insert(
-                name.clone(),
-                (
-                    format!("{name} is in standby"),
-                    format!("run `quorate online {name}`"),
-                ),
-            );
-        }
-    }
-    for ban in items(&status["moves"])
-        .iter()
-        .filter(|it| it["is_ban"] == true)
-    {
-        let (resource, host) = (text(&ban["resource"]), text(&ban["node"]));
-        if seen
-            .replicas
-            .contains_key(resource.trim_start_matches("cl-"))
-            && seen.enrolled.contains(&host)
-        {
-            seen.resting.insert(
-                host.clone(),
-                (
+    let in_maintenance = status.nodes.iter().find(|node| node.is_maintenance);
+    seen.unmanaged = match status.is_maintenance {
+        true => Some("the cluster".to_owned()),
+        false => in_maintenance.map(|node| node.name.clone()),
+    };
+    for host in &seen.enrolled {
+        let mut bans = status
+            .moves
+            .iter()
+            .filter(|it| it.is_ban && it.node == *host)
+            .map(|ban| &ban.resource);
+        let (reason, fix) =
+            match bans.rfind(|id| seen.replicas.contains_key(id.trim_start_matches("cl-"))) {
+                Some(resource) => (
                     format!("{resource} is banned from {host}"),
                     format!("run `quorate clear {resource}`"),
                 ),
-            );
-        }
+                None if status.node(host).is_some_and(|node| node.is_standby) => (
+                    format!("{host} is in standby"),
+                    format!("run `quorate online {host}`"),
+                ),
+                None => continue,
+            };
+        seen.drained.insert(host.clone(), Drained { reason, fix });
     }
-    let disabled = items(&status["resources"])
+    let disabled = status
+        .resources
         .iter()
-        .filter(|it| it["is_disabled"] == true);
-    seen.stopped = disabled.map(|it| text(&it["id"])).collect();
+        .filter(|resource| resource.is_disabled);
+    seen.stopped = disabled.map(|resource| resource.id.clone()).collect();
     if seen.stopped.is_empty() {
         return Ok(());
     }
@@ -243,7 +220,7 @@ fn note_stopped(run: &Run<'_>, status: &Value, seen: &mut Observed) -> Result<()
         .iter()
         .find(|it| seen.stopped.contains(&it.id) && needed.contains(&it.id.as_str()))
     {
-        Some(it) => Err(Problem::failed(
+        Some(it) => Err(Error::diagnosed(
             format!("{} was stopped by an operator, and `up` needs it", it.id),
             format!("run `quorate start {}`", it.id),
         )),

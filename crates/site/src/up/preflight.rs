@@ -14,7 +14,7 @@ use crate::host::{cmd, sh};
 use crate::merge::merge;
 use crate::steps::configuration::{Part, recorded, show, with_option};
 use crate::steps::{Run, Step, items};
-use crate::{Problem, Result};
+use crate::{Error, Result};
 
 /// Where a host without a current Quorate has this executable during the check. /tmp and /run may forbid execution.
 const BORROWED: &str = "/var/lib/quorate-check";
@@ -46,7 +46,7 @@ pub fn check(run: &Run<'_>, lead: &str, facts: &[Facts], subject: &Subject<'_>) 
         let is_formed = facts.iter().any(|host| host.cluster.is_some());
         let (live, wanted) = texts(run, lead, is_formed, subject.parts)?;
         if live == wanted {
-            return Ok(None);
+            return Ok(());
         }
         // The generated resources need nothing of the other hosts that `up` does not provide.
         let mut servers = run.names(|role| !role.is_witness());
@@ -54,7 +54,7 @@ pub fn check(run: &Run<'_>, lead: &str, facts: &[Facts], subject: &Subject<'_>) 
         let missing = run.each(&servers, |host| hosts::missing_packages(run, host))?;
         let has_packages = missing.iter().all(Vec::is_empty);
         let needs_agents = subject.own.is_some_and(|own| own.contains("ocf:quorate:"));
-        let is_current = run.holds(lead, &hosts::is_new_enough(run.site, lead))?;
+        let is_current = run.succeeds(lead, &hosts::is_new_enough(run.site, lead))?;
         is_complete.set(has_packages && (is_current || !needs_agents));
         let errors = run
             .each(&servers, |host| lend_program(run, host, subject))
@@ -77,14 +77,14 @@ pub fn check(run: &Run<'_>, lead: &str, facts: &[Facts], subject: &Subject<'_>) 
             reasons.extend(abandoned(run, lead, &wanted));
         }
         if reasons.is_empty() {
-            return Ok(None);
+            return Ok(());
         }
-        Err(Problem::input(
+        Err(Error::input(
             format!("the cluster would refuse it:\n  {}", reasons.join("\n  ")),
             "correct the site's files or the hosts",
         ))
     };
-    run.ensure(&step, check, || Ok(()))?;
+    run.once(&step, check)?;
     Ok(is_complete.get())
 }
 
@@ -105,7 +105,9 @@ fn texts(run: &Run<'_>, lead: &str, is_formed: bool, parts: &[Part]) -> Result<(
 
 fn lend_program(run: &Run<'_>, host: &str, subject: &Subject<'_>) -> Result<()> {
     let link = sh!(link_program, PROGRAM, BORROWED);
-    if !run.sh(host, &link)?.is_empty() && run.holds(host, &hosts::is_new_enough(run.site, host))? {
+    if !run.sh(host, &link)?.is_empty()
+        && run.succeeds(host, &hosts::is_new_enough(run.site, host))?
+    {
         return Ok(());
     }
     let path = format!("{BORROWED}/quorate");
@@ -138,7 +140,7 @@ fn new_errors(
         let command = cmd![check, options].allowing(3);
         let report = run.json(lead, &command.with_input(&with_nodes(run, text)))?;
         let Some(findings) = report["files"][0]["diagnostics"].as_array() else {
-            return Err(Problem::failed(format!("unexpected output: {report}"), ""));
+            return Err(Error::failed(format!("unexpected output: {report}")));
         };
         let errors = findings.iter().filter(|it| it["severity"] == "error");
         Ok(errors.cloned().collect())

@@ -4,17 +4,16 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::UNIX_EPOCH;
 
-use serde_json::Value;
-
 use super::hosts::{self, Facts};
-use super::{Job, Record, adopt, members, observe, preflight};
+use super::{Job, Mode, Record, adopt, members, observe, preflight};
 use crate::Result;
-use crate::host::{Remembered, cmd, locked};
+use crate::host::{Remembered, cmd};
 use crate::plan::record::digest;
-use crate::plan::{self, Action, Plan, Task};
+use crate::plan::{self, Action, Instance, Plan, Task};
 use crate::render::{self, Part};
-use crate::services::{self, backup, security};
-use crate::steps::{Change, Run, Step, side_by_side};
+use crate::services::{self, Service, backup, security};
+use crate::steps::status::Status;
+use crate::steps::{Change, ChangeKind, Run, Step, side_by_side};
 
 /// The step of a planned change that is only something to agree to.
 pub const CONSEQUENCE: &str = "consequence";
@@ -22,11 +21,12 @@ pub const CONSEQUENCE: &str = "consequence";
 pub struct Round<'a> {
     pub(super) job: &'a Job<'a>,
     pub run: Run<'a>,
+    pub services: Vec<Box<dyn Service + 'a>>,
     pub facts: Vec<Facts>,
     pub parts: Vec<Part>,
     pub record: Record,
     /// The output of `quorate status` before the first change.
-    pub status: Value,
+    pub status: Status,
     /// The configuration has been checked with all packages in place.
     pub is_checked: bool,
     pub plan: Plan,
@@ -40,8 +40,21 @@ impl<'a> Round<'a> {
         let facts = run.each(&run.all_hosts(), |host| {
             hosts::inspect(run, host, job.options.adopts)
         })?;
-        let (seen, record, status) = observe::cluster(job, run, &facts)?;
-        if !job.options.insists {
+        let (mut found, enrolled) = (observe::with_quorum(run, &facts), observe::enrolled(&facts));
+        if let Some(error) = job.unreachable.values().next().filter(|_| found.is_none()) {
+            return Err(error.clone());
+        }
+        // The only step before the plan: without its daemons, a cluster cannot be observed.
+        if found.is_none() && !enrolled.is_empty() && job.options.mode == Mode::Apply {
+            run.perform(members::start_daemons(
+                run,
+                members::first_server(run, &facts)?,
+                enrolled,
+            ))?;
+            found = observe::with_quorum(run, &facts);
+        }
+        let (seen, record, status) = observe::cluster(job, run, &facts, found)?;
+        if !job.options.is_forced {
             plan::stale_files(&seen)?;
         }
         let (site, mut run) = (run.site, run.fork());
@@ -53,6 +66,7 @@ impl<'a> Round<'a> {
         let mut round = Self {
             job,
             run,
+            services: services::of(site),
             facts,
             parts,
             record,
@@ -76,6 +90,11 @@ impl<'a> Round<'a> {
                 .extend(action.describe().map(|(host, step, summary)| Change {
                     host: host.unwrap_or(&lead).to_owned(),
                     step,
+                    kind: match action {
+                        Action::Restart { .. } => ChangeKind::Restart,
+                        Action::Join(_) | Action::Remove(_) => ChangeKind::Membership,
+                        _ => ChangeKind::Other,
+                    },
                     ..Change::to(summary)
                 }));
         }
@@ -113,7 +132,7 @@ impl<'a> Round<'a> {
         let (run, lead) = (&self.run, self.lead());
         let inspect = || {
             security::inspect_removal(run)?;
-            side_by_side(&services::of(run.site), |it| it.inspect(run, lead))
+            side_by_side(&self.services, |service| service.inspect(run, lead))
                 .into_iter()
                 .collect::<Result<()>>()?;
             if self.job.options.adopts {
@@ -127,53 +146,43 @@ impl<'a> Round<'a> {
 
     /// If an adoption fails, Pacemaker gets its resources back.
     pub fn or_back_to_pacemaker<T>(&self, work: impl FnOnce() -> Result<T>) -> Result<T> {
-        let can_undo =
-            self.job.options.adopts && !self.job.options.is_plan && adopt::is_under_way(&self.run)?;
-        work().map_err(|problem| {
+        let can_undo = self.job.options.adopts
+            && self.job.options.mode == Mode::Apply
+            && adopt::is_under_way(&self.run)?;
+        work().map_err(|error| {
             if can_undo {
-                adopt::put_back(&self.run, &self.expected(), problem)
+                adopt::put_back(&self.run, &self.expected(), error)
             } else {
-                problem
+                error
             }
         })
     }
 
-    /// Runs the checks of all tasks, side by side, and notes the restarts that their changes need.
+    /// Previews the steps of all tasks, side by side, and notes the restarts that their changes need.
     fn survey(&mut self) -> Result<BTreeMap<Task, Vec<Change>>> {
         let hosts = Remembered::new(self.run.hosts);
         let mut run = self.run.clone();
-        (run.hosts, run.is_plan, run.planned_restarts) = (&hosts, true, Arc::default());
-        let tasks = self.plan.actions().filter_map(|it| {
-            if let Action::Task(task) = it {
-                Some(*task)
-            } else {
-                None
-            }
+        (run.hosts, run.token) = (&hosts, Arc::default());
+        let tasks = self.plan.actions().filter_map(|action| match action {
+            Action::Task(task) => Some(*task),
+            _ => None,
         });
+        // What these two find decides how the others are checked.
         let (first, rest): (Vec<_>, Vec<_>) =
-            tasks.partition(|it| matches!(it, Task::Install | Task::Files));
-        let mut findings = BTreeMap::new();
+            tasks.partition(|task| matches!(task, Task::Install | Task::Files));
+        let mut findings = BTreeMap::<Task, Vec<Change>>::new();
         for tasks in [first, rest] {
-            let check = |task: &Task| {
-                let run = run.fork();
-                self.task(&run, *task).or_else(|problem| {
-                    run.ensure(
-                        &Step::new(self.lead(), "further steps"),
-                        || Err(problem.clone()),
-                        || Ok(()),
-                    )
-                })?;
-                Ok((*task, run.into_changes()))
-            };
-            findings.extend(
-                side_by_side(&tasks, check)
-                    .into_iter()
-                    .collect::<Result<Vec<_>>>()?,
-            );
-            run.is_provisional = findings.values().any(|it| !it.is_empty());
+            let is_provisional = findings.values().any(|changes| !changes.is_empty());
+            let preview =
+                |task: Task| Ok((task, run.preview(self.steps(&run, task), is_provisional)?));
+            findings.extend(Result::<Vec<_>>::from_iter(side_by_side(tasks, preview))?);
+            let outdated = findings
+                .values()
+                .flatten()
+                .flat_map(|change| change.outdates.clone());
+            Arc::make_mut(&mut run.seen).due.extend(outdated);
         }
-        let due = locked(&run.planned_restarts).clone();
-        Arc::make_mut(&mut self.run.seen).due.extend(due);
+        self.run.seen = run.seen;
         Ok(findings)
     }
 
@@ -181,8 +190,11 @@ impl<'a> Round<'a> {
     pub fn warnings(&self) -> Vec<String> {
         let seen = &self.run.seen;
         let mut all = Vec::from_iter(self.facts.iter().flat_map(|it| it.warnings.clone()));
-        all.extend(seen.resting.values().map(|(why, _)| {
-            format!("{why}: it gets its files, and its services are not waited for")
+        all.extend(seen.drained.values().map(|host| {
+            format!(
+                "{}: it gets its files, and its services are not waited for",
+                host.reason
+            )
         }));
         let site = self.run.site;
         let needs_advice =
@@ -230,13 +242,13 @@ impl<'a> Round<'a> {
                 "{host} is down, and was not changed; run `quorate up` again when it is back"
             ));
         }
-        for ((unit, host), why) in &self.plan.deferred {
+        for (Instance { unit, host }, why) in &self.plan.deferred {
             run.warn(&format!("{unit} on {host} still runs with its earlier files, because it {why}; run `quorate up` again when all hosts are online"));
         }
-        let is_whole = run.seen.absent.is_empty()
-            && run.seen.resting.is_empty()
+        let is_complete = run.seen.absent.is_empty()
+            && run.seen.drained.is_empty()
             && run.seen.stopped.is_empty();
-        if is_whole {
+        if is_complete {
             members::verify(run, self.lead(), members::DATA_PROBLEMS)
         } else {
             members::verify_served(run, self.lead())

@@ -2,10 +2,12 @@
 
 use super::SCRIPTS;
 use crate::Result;
+use crate::common::galera::DATA_DIRECTORY;
+use crate::common::mariadb;
 use crate::file::tables::sizes::{Capacity, GCACHE, MEMCACHED, Size, WORKERS};
 use crate::file::{Kind, Site};
 use crate::host::{cmd, sh};
-use crate::services::{galera, mariadb};
+use crate::services::galera;
 use crate::steps::Run;
 
 const STATE: &str = "capacity";
@@ -20,7 +22,7 @@ pub fn measure(run: &Run<'_>) -> Result<Capacity> {
         }
     }
     let lines = run.each(&servers, |host| {
-        run.sh(host, &sh!(print_capacity, galera::DATA_DIRECTORY))
+        run.sh(host, &sh!(print_capacity, DATA_DIRECTORY))
     })?;
     let [cores, memory_gb, disk_gb] = [0, 1, 2].map(|at| {
         lines

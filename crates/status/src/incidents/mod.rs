@@ -178,7 +178,7 @@ fn ending(
         && !(steps.is_empty() && cause.node.is_none());
     let is_unfenced = cause.node.as_ref().is_some_and(|name| {
         let node = state.node(name).filter(|it| it.presence == Presence::Lost);
-        cause.is_latest_loss && node.is_some() && !crate::picture::holds_up_nothing(state, name)
+        cause.is_latest_loss && node.is_some() && !crate::problems::holds_up_nothing(state, name)
     });
     let left_down = services.iter().filter(|it| it.is_left_down);
     let left_down = Vec::from_iter(left_down.map(|it| it.resource.as_str())).join(", ");

@@ -9,7 +9,7 @@ pub fn write(page: &mut Page, backups: &Backups) {
         "Something that is wrong with the database's backups.",
     );
     for problem in &backups.blocked {
-        page.add(&[("code", problem.code)], 1);
+        page.add(&[("code", problem.code.as_str())], 1);
     }
     let (backup, test) = (
         backups.contents.last_backup.as_ref(),

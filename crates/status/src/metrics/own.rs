@@ -52,7 +52,8 @@ pub fn write(page: &mut Page, report: &Report<'_>, local: &LocalView) {
     }
     page.gauge("quorate_blocked", "Something that waits for an operator.");
     for blocked in &picture.blocked {
-        page.add(&[("code", blocked.code), ("what", &blocked.what)], 1);
+        let what = blocked.subject.to_string();
+        page.add(&[("code", blocked.code.as_str()), ("what", &what)], 1);
     }
     page.gauge(
         "quorate_fence_device_healthy",
@@ -86,14 +87,14 @@ fn galera(page: &mut Page, clusters: &[Galera]) {
         "Something that stops a Galera cluster's writes or reduces its redundancy.",
     );
     for cluster in clusters {
-        for problem in &cluster.problems {
-            let effect = match problem.stops_writes {
+        for problem in &cluster.blocked {
+            let effect = match problem.is_critical() {
                 true => "writes",
                 false => "redundancy",
             };
             let node = problem.node.as_deref().unwrap_or_default();
             let labels = [
-                ("code", problem.code),
+                ("code", problem.code.as_str()),
                 ("effect", effect),
                 ("node", node),
                 ("resource", &cluster.resource),

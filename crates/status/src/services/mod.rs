@@ -8,14 +8,15 @@ mod reports;
 mod tests;
 
 use quorate_core::api::service::{Fitness, Redundancy, ServiceReport};
+use quorate_core::state::ClusterState;
 use quorate_core::state::services::as_clients;
-use quorate_core::state::{ClusterState, MemberRole};
 use quorate_galera::Phase;
+use quorate_model::services::replicas::Replicas;
 use serde::Serialize;
 
 pub use self::day::Day;
 pub(crate) use self::problems::{clock_offsets, problems};
-pub use self::replicas::replicas;
+pub use self::replicas::{replicas, spare_copies, votes};
 pub use self::reports::{Reports, hosts_of};
 use crate::backup::ARCHIVE_RESOURCE;
 use crate::galera::Galera;
@@ -114,7 +115,7 @@ fn resource<'p>(picture: &'p Picture, id: &str) -> Option<&'p ResourceLine> {
 }
 
 /// One description of each configured service that any host has reported.
-fn known<'s>(state: &'s ClusterState, picture: &Picture) -> Vec<&'s ServiceReport> {
+pub(crate) fn known<'s>(state: &'s ClusterState, picture: &Picture) -> Vec<&'s ServiceReport> {
     let mut all = Vec::<&ServiceReport>::new();
     for service in state
         .nodes
@@ -163,7 +164,7 @@ fn line(
     let is_stopped = picture.controls.is_stopping_all
         || resource(picture, &service.resource).is_some_and(|it| it.is_disabled);
     // The probe commits nothing, so it cannot see all that stops commits.
-    let obstacle = galera.and_then(|it| it.problems.iter().find(|it| it.stops_writes));
+    let obstacle = galera.and_then(|it| it.blocked.iter().find(|problem| problem.is_critical()));
     let (serving, note) = match (findings.first(), obstacle) {
         (_, None) if findings.iter().any(|it| it.answers()) => (Serving::Served, String::new()),
         _ if is_stopped => (Serving::Stopped, String::new()),
@@ -175,12 +176,16 @@ fn line(
         hosts_of(state, &service.name),
         reports.answering(&service.name),
     );
-    let copies = reports.complete_copies(service).len();
     let own_spare = match service.redundancy {
-        Redundancy::Copies => copies.saturating_sub(1),
-        Redundancy::Majority => beyond_majority(copies, hosts.len()),
         // Each host that could take the address could take the service.
         Redundancy::Failover => usize::MAX,
+        redundancy => spare_copies(
+            state,
+            &service.name,
+            redundancy,
+            reports.complete_copies(service),
+        )
+        .unwrap_or(0),
     };
     let spare = own_spare
         .min(common_spare(state, reports, picture))
@@ -205,43 +210,26 @@ fn line(
     }
 }
 
-fn beyond_majority(present: usize, all: usize) -> usize {
-    present.saturating_sub(all / 2 + 1)
-}
-
 fn galera_spare(galera: &Galera, reports: &Reports<'_>) -> usize {
     let linked = galera.members.iter().filter(|it| {
         reports
             .from(&it.node)
             .is_some_and(|it| it.fitness != Fitness::NoLink)
     });
-    let voting = linked
-        .filter(|it| it.state.is_serving() || it.state == Phase::Arbitrating)
-        .count();
-    spare_votes(voting, galera.members.len())
-}
-
-/// The survivor of a pair goes on once it has fenced the other.
-fn spare_votes(present: usize, all: usize) -> usize {
-    if all == 2 {
-        present / 2
-    } else {
-        beyond_majority(present, all)
-    }
+    let voting =
+        linked.filter(|member| member.state.is_serving() || member.state == Phase::Arbitrating);
+    let mut votes = Replicas::new(
+        galera.members.iter().map(|member| &member.node),
+        voting.map(|member| &member.node),
+    );
+    // Whether a pair can fence is part of the cluster's own votes.
+    votes.fenceable.clone_from(&votes.voters);
+    votes.spare_hosts().unwrap_or(0)
 }
 
 /// Every service needs the cluster's quorum, and a host to which the cluster may move the address.
 fn common_spare(state: &ClusterState, reports: &Reports<'_>, picture: &Picture) -> usize {
-    let voters = picture.nodes.iter().filter(|it| {
-        state
-            .members
-            .get(it.name.as_str())
-            .is_some_and(|it| it.role == MemberRole::Voter)
-    });
-    let votes = spare_votes(
-        voters.clone().filter(|it| it.is_online).count(),
-        voters.count(),
-    );
+    let votes = votes(state, picture).spare_hosts().unwrap_or(0);
     let managed = picture
         .nodes
         .iter()
@@ -260,7 +248,7 @@ fn backups(picture: &Picture) -> Option<ServiceLine> {
         resource(picture, ARCHIVE_RESOURCE)?,
     );
     let (state, note) = match (backups.blocked.first(), backups.archive.complete_ms) {
-        (Some(problem), _) if problem.code == "backup-lost" => {
+        (Some(problem), _) if problem.code == quorate_problem::Code::BackupLost => {
             (Serving::Served, "earlier points are lost".to_owned())
         }
         (Some(problem), _) => (Serving::NotServed, problem.why.clone()),

@@ -4,23 +4,19 @@ use quorate_core::api::service::{
     Condition, ConditionKind, Finding, Fitness, ServiceReport, Verdict,
 };
 use quorate_core::state::ClusterState;
+use quorate_problem::{Code, Fix, Problem, Subject, fix};
 
 use super::{Reports, Serving};
 use crate::duration;
-use crate::picture::{Blocked, Picture};
+use crate::picture::Picture;
 
 /// A failure that ends sooner needs no operator: a switchover causes one.
 const LASTS_MS: u64 = 5_000;
 /// A report's way to the leader can take seconds, so a smaller offset cannot be told from a delay.
 const OFFSET_MS_MAX: u64 = 10_000;
 
-fn problem(code: &'static str, what: &str, why: String, way_out: String) -> Blocked {
-    Blocked {
-        what: what.to_owned(),
-        code,
-        why,
-        way_out,
-    }
+fn of_node(code: Code, node: &str, why: impl Into<String>, fix: Fix) -> Problem {
+    Problem::new(code, Subject::Node(node.to_owned()), why, fix)
 }
 
 /// By how much each host's clock is ahead of the median.
@@ -38,7 +34,7 @@ pub(crate) fn problems(
     state: &ClusterState,
     reports: &Reports<'_>,
     picture: &Picture,
-) -> Vec<Blocked> {
+) -> Vec<Problem> {
     let mut all = Vec::new();
     for name in picture
         .nodes
@@ -46,31 +42,21 @@ pub(crate) fn problems(
         .filter(|it| it.is_online && picture.has_quorum)
         .map(|it| it.name.as_str())
     {
-        let what = format!("node {name}");
         if let Some(report) = reports.from(name) {
             all.extend(report.conditions.iter().map(|it| of_condition(name, it)));
             if report.fitness == Fitness::Unreachable {
-                let why = "the other hosts got no answer at the virtual address while it was here, although this host did".to_owned();
-                all.push(problem(
-                    "address-unreachable",
-                    &what,
-                    why,
-                    format!("check the firewall and the switch port of {name}"),
-                ));
+                let why = "the other hosts got no answer at the virtual address while it was here, although this host did";
+                let fix = fix!("check the firewall and the switch port of {name}");
+                all.push(of_node(Code::AddressUnreachable, name, why, fix));
             }
         } else if state
             .nodes
             .get(name)
             .is_some_and(|it| it.received.is_some())
         {
-            let why =
-                "its probes do not report, so the state of its services is unknown".to_owned();
-            all.push(problem(
-                "report-missing",
-                &what,
-                why,
-                format!("run `systemctl restart quorate-watch` on {name}; `journalctl -u quorate-watch` has the cause"),
-            ));
+            let why = "its probes do not report, so the state of its services is unknown";
+            let fix = fix!("run {}; {} has the cause", Repair "systemctl restart quorate-watch" on name, Inspect "journalctl -u quorate-watch" on name);
+            all.push(of_node(Code::ReportMissing, name, why, fix));
         }
     }
     for (host, ms) in clock_offsets(reports)
@@ -82,11 +68,11 @@ pub(crate) fn problems(
             "its clock is {} {way} the other hosts",
             duration::brief(ms.unsigned_abs())
         );
-        all.push(problem(
-            "clock-offset",
-            &format!("node {host}"),
+        all.push(of_node(
+            Code::ClockOffset,
+            host,
             why,
-            "check `timedatectl` on each host".to_owned(),
+            fix!("check `timedatectl` on each host"),
         ));
     }
     for service in super::known(state, picture) {
@@ -95,7 +81,7 @@ pub(crate) fn problems(
     all
 }
 
-fn of_service(reports: &Reports<'_>, picture: &Picture, service: &ServiceReport) -> Vec<Blocked> {
+fn of_service(reports: &Reports<'_>, picture: &Picture, service: &ServiceReport) -> Vec<Problem> {
     let ServiceReport { name, resource, .. } = service;
     let state_of = |name: &String| {
         picture
@@ -107,6 +93,8 @@ fn of_service(reports: &Reports<'_>, picture: &Picture, service: &ServiceReport)
     if state_of(name) == Some(Serving::Stopped) {
         return Vec::new();
     }
+    let problem =
+        |code, why: String, fix| Problem::new(code, Subject::Service(name.clone()), why, fix);
     let (mut all, mut unserved, mut rejection) = (Vec::new(), Vec::new(), None);
     for (host, received, own) in reports.about(name) {
         let lasts = |it: &&Finding| reports.age_ms(received, it) >= LASTS_MS;
@@ -128,10 +116,13 @@ fn of_service(reports: &Reports<'_>, picture: &Picture, service: &ServiceReport)
                 "{resource} is started on {host}, but has not answered for {age}: {}",
                 finding.error
             );
-            let way_out = format!(
-                "see its log on {host}; to restart it now: quorate restart {resource} --node {host}"
+            let fix = fix!("see its log on {host}; to restart it now, run {}", Repair "quorate restart {resource} --node {host}");
+            let is_last = reports.answering(name).is_empty();
+            all.push(
+                problem(Code::InstanceNotAnswering, why, fix)
+                    .on(host)
+                    .critical_if(is_last),
             );
-            all.push(problem("instance-not-answering", name, why, way_out));
         }
     }
     if let Some(finding) = rejection {
@@ -139,12 +130,8 @@ fn of_service(reports: &Reports<'_>, picture: &Picture, service: &ServiceReport)
             "the probe is rejected, so clients may be too: {}",
             finding.error
         );
-        all.push(problem(
-            "probe-rejected",
-            name,
-            why,
-            "run `quorate up`, which restores the accounts".to_owned(),
-        ));
+        let fix = fix!("run {}, which restores the accounts", Repair "quorate up");
+        all.push(problem(Code::ProbeRejected, why, fix).critical_if(true));
     }
     let is_effect = service
         .needs
@@ -155,22 +142,21 @@ fn of_service(reports: &Reports<'_>, picture: &Picture, service: &ServiceReport)
         .filter_map(|(.., own)| own.at_address.as_ref()?.slow_ms)
         .max();
     if let Some(ms) = slowest.filter(|_| unserved.is_empty() && !is_effect) {
-        all.push(problem(
-            "service-slow",
-            name,
-            format!(
-                "an answer took {}, so clients may time out",
-                duration::brief(ms)
-            ),
-            "check the load of its hosts' processors and disks".to_owned(),
-        ));
+        let why = format!(
+            "an answer took {}, so clients may time out",
+            duration::brief(ms)
+        );
+        let fix = fix!("check the load of its hosts' processors and disks");
+        all.push(problem(Code::ServiceSlow, why, fix));
     }
     if let Some((_, first)) = unserved.first().filter(|_| !is_effect) {
         let hosts = Vec::from_iter(unserved.iter().map(|it| it.0)).join(", ");
         let (code, why) = match state_of(name) {
-            Some(Serving::NotServed) => ("service-not-served", "clients are not served".to_owned()),
+            Some(Serving::NotServed) => {
+                (Code::ServiceNotServed, "clients are not served".to_owned())
+            }
             _ => (
-                "service-partly-served",
+                Code::ServicePartlyServed,
                 format!("requests from {hosts} fail"),
             ),
         };
@@ -185,21 +171,15 @@ fn of_service(reports: &Reports<'_>, picture: &Picture, service: &ServiceReport)
                 .filter(|it| reports.from(it).is_none()),
         )
         .join(", ");
-        let way_out = if gone.is_empty() {
-            format!(
-                "correct the other problems first; `quorate explain {resource}` and `quorate watch --once` show more"
-            )
-        } else {
-            format!(
-                "it may wait for {gone}; if that will not return, replace it in the site file and run `quorate up`"
-            )
+        let fix = match gone.as_str() {
+            "" => {
+                fix!("correct the other problems first; {} and {} show more", Inspect "quorate explain {resource}", Inspect "quorate watch --once")
+            }
+            gone => {
+                fix!("it may wait for {gone}; if that will not return, replace it in the site file and run {}", LastResort "quorate up")
+            }
         };
-        all.push(problem(
-            code,
-            name,
-            format!("{why}: {}", first.error),
-            way_out,
-        ));
+        all.push(problem(code, format!("{why}: {}", first.error), fix).critical_if(true));
     }
     all
 }
@@ -211,23 +191,29 @@ fn of_condition(
         subject,
         detail,
     }: &Condition,
-) -> Blocked {
-    let (code, why, way_out) = match kind {
-        ConditionKind::LinkDown => ("service-link-down", format!("its service link {subject} is down"), "check its cable and switch port".to_owned()),
-        ConditionKind::BrokerAlarm => ("rabbitmq-alarm", format!("its RabbitMQ broker has a {subject} alarm, so all brokers block their publishers"), format!("free {} on {host}", if subject == "disk" { "disk space" } else { subject })),
-        ConditionKind::BrokerTakenOut => ("broker-taken-out", "its broker is stopped after an alarm, so that the others accept messages; it will be tried again".to_owned(), format!("free memory or disk space on {host}; to try it now: quorate clear {subject}")),
-        ConditionKind::QueuesStalled => ("queues-without-leader", format!("its broker finds no leader for {detail} of the queues, such as {subject}, so their clients wait"), format!("elections are repeated automatically; if this lasts, see `rabbitmq-queues quorum_status` on {host}")),
-        ConditionKind::ReplicasStopped => ("queue-replicas-stopped", format!("its broker has no working replica of {detail} of the queues, so another broker's failure can stop them"), format!("they are repaired automatically; if this lasts, check the disk on {subject}, then run `quorate restart rabbitmq-server --node {subject}`")),
-        ConditionKind::SplitOff => ("broker-split", "its broker has not rejoined the others after a network partition, so new queues exist on one side only, and their messages can be lost".to_owned(), format!("it is restarted if the others can do without it; to restart it now: quorate restart rabbitmq-server --node {subject}")),
-        ConditionKind::BackEndDown => ("backend-down", format!("its HAProxy sends no clients to {subject}, which answers on its own host: {detail}"), "check the network and the certificates between the two hosts".to_owned()),
-        ConditionKind::Overloaded => ("service-overloaded", format!("{subject} has more clients than it can take, so its HAProxy queues them, and refuses those that wait too long"), format!("reduce the load, or raise `{detail}` in the site file")),
-        ConditionKind::FileChanged => ("file-changed", format!("{subject} was {detail} after the site's set-up, so a service may not start again"), "put what you need into the site file, and run `quorate up`".to_owned()),
-        ConditionKind::DataMissing => ("data-missing", format!("the data of {subject} is missing from {detail}, so it will not be started there"), "if a file system is not mounted, mount it; otherwise run `quorate up`, which copies the data from the other hosts".to_owned()),
-        ConditionKind::SettingsInvalid => ("settings-invalid", format!("{subject} is missing or invalid, so the daemon would not start again"), format!("correct it, or return to the settings in use on {host}: cp {detail} {subject}")),
-        ConditionKind::FirewallOpen => ("firewall-open", format!("the site's firewall is not in effect: {detail}"), "run `quorate up`".to_owned()),
-        ConditionKind::DiskFull => ("disk-nearly-full", format!("the file system of {subject} has {detail}"), format!("free space on {host}")),
-        ConditionKind::TrackerDeaf => ("tracker-hears-nothing", format!("its connection tracker hears nothing from {subject}, so clients would wait for their own timeouts after a failover"), format!("open UDP port 5409 from {subject} to {host}")),
-        ConditionKind::TaskFailed => ("watch-task-failed", format!("the task `{subject}` fails: {detail}"), format!("see `journalctl -u quorate-watch` on {host}")),
+) -> Problem {
+    let scarce = if subject == "disk" {
+        "disk space"
+    } else {
+        subject
+    };
+    let copy = quorate_shell::join(["cp", detail, subject]);
+    let (code, why, fix) = match kind {
+        ConditionKind::LinkDown => (Code::ServiceLinkDown, format!("its service link {subject} is down"), fix!("check its cable and switch port")),
+        ConditionKind::BrokerAlarm => (Code::RabbitmqAlarm, format!("its RabbitMQ broker has a {subject} alarm, so all brokers block their publishers"), fix!("free {scarce} on {host}")),
+        ConditionKind::BrokerTakenOut => (Code::BrokerTakenOut, "its broker is stopped after an alarm, so that the others accept messages; it will be tried again".to_owned(), fix!("free memory or disk space on {host}; to try it now, run {}", Repair "quorate clear {subject}")),
+        ConditionKind::QueuesStalled => (Code::QueuesWithoutLeader, format!("its broker finds no leader for {detail} of the queues, such as {subject}, so their clients wait"), fix!("elections are repeated automatically; if this lasts, see `rabbitmq-queues quorum_status` on {host}")),
+        ConditionKind::ReplicasStopped => (Code::QueueReplicasStopped, format!("its broker has no working replica of {detail} of the queues, so another broker's failure can stop them"), fix!("they are repaired automatically; if this lasts, check the disk on {subject}, then run {}", Repair "quorate restart rabbitmq-server --node {subject}")),
+        ConditionKind::SplitOff => (Code::BrokerSplit, "its broker has not rejoined the others after a network partition, so new queues exist on one side only, and their messages can be lost".to_owned(), fix!("it is restarted if the others can do without it; to restart it now, run {}", Repair "quorate restart rabbitmq-server --node {subject}")),
+        ConditionKind::BackEndDown => (Code::BackendDown, format!("its HAProxy sends no clients to {subject}, which answers on its own host: {detail}"), fix!("check the network and the certificates between the two hosts")),
+        ConditionKind::Overloaded => (Code::ServiceOverloaded, format!("{subject} has more clients than it can take, so its HAProxy queues them, and refuses those that wait too long"), fix!("reduce the load, or raise `{detail}` in the site file")),
+        ConditionKind::FileChanged => (Code::FileChanged, format!("{subject} was {detail} after the site's set-up, so a service may not start again"), fix!("put what you need into the site file, and run {}", Repair "quorate up")),
+        ConditionKind::DataMissing => (Code::DataMissing, format!("the data of {subject} is missing from {detail}, so it will not be started there"), fix!("if a file system is not mounted, mount it; otherwise run {}, which copies the data from the other hosts", Repair "quorate up")),
+        ConditionKind::SettingsInvalid => (Code::SettingsInvalid, format!("{subject} is missing or invalid, so the daemon would not start again"), fix!("correct it, or return to the settings in use with {}", Repair "{copy}" on host)),
+        ConditionKind::FirewallOpen => (Code::FirewallOpen, format!("the site's firewall is not in effect: {detail}"), fix!("run {}", Repair "quorate up")),
+        ConditionKind::DiskFull => (Code::DiskNearlyFull, format!("the file system of {subject} has {detail}"), fix!("free space on {host}")),
+        ConditionKind::TrackerDeaf => (Code::TrackerHearsNothing, format!("its connection tracker hears nothing from {subject}, so clients would wait for their own timeouts after a failover"), fix!("open UDP port 5409 from {subject} to {host}")),
+        ConditionKind::TaskFailed => (Code::WatchTaskFailed, format!("the task `{subject}` fails: {detail}"), fix!("see {}", Inspect "journalctl -u quorate-watch" on host)),
     };
     // One host checks all brokers.
     let affected = if matches!(
@@ -238,5 +224,6 @@ fn of_condition(
     } else {
         host
     };
-    problem(code, &format!("node {affected}"), why, way_out)
+    let stops_clients = matches!(code, Code::RabbitmqAlarm | Code::QueuesWithoutLeader);
+    of_node(code, affected, why, fix).critical_if(stops_clients)
 }

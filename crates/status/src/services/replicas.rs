@@ -3,11 +3,49 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_core::api::service::{Redundancy, Verdict};
-use quorate_core::state::ClusterState;
+use quorate_core::state::{ClusterState, MemberRole, devices, facts};
 use quorate_model::services::replicas::Replicas;
 
 use super::{Reports, hosts_of};
 use crate::galera::roster::Roster;
+use crate::picture::Picture;
+
+/// The cluster's own voters, of which those that are online work.
+pub fn votes(state: &ClusterState, picture: &Picture) -> Replicas {
+    let voters = state
+        .members
+        .iter()
+        .filter(|(_, member)| member.role == MemberRole::Voter)
+        .map(|(name, _)| name);
+    let is_online = |name: &&String| {
+        picture
+            .nodes
+            .iter()
+            .any(|node| node.name == **name && node.is_online)
+    };
+    let names = voters.clone().map(|name| &name.0);
+    let mut votes = Replicas::new(names.clone(), names.filter(is_online));
+    if votes.voters.len() == 2 && facts::is_fencing_enabled(state) {
+        let fenceable = voters.filter(|name| !devices::levels(state, name).is_empty());
+        votes.fenceable.extend(fenceable.map(|name| name.0.clone()));
+    }
+    votes
+}
+
+/// How many hosts a service can lose if it works on these. `None` if they are too few, or if it has no copies.
+pub fn spare_copies<'a>(
+    state: &'a ClusterState,
+    service: &str,
+    redundancy: Redundancy,
+    working: impl IntoIterator<Item = &'a str>,
+) -> Option<usize> {
+    let voters = match redundancy {
+        Redundancy::Copies => Vec::new(),
+        Redundancy::Majority => hosts_of(state, service),
+        Redundancy::Failover => return None,
+    };
+    Replicas::new(voters, working).spare_hosts()
+}
 
 /// The replicated services, by resource.
 pub fn replicas(state: &ClusterState, reports: &Reports<'_>) -> BTreeMap<String, Replicas> {

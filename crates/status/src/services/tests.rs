@@ -52,7 +52,7 @@ fn shown(state: &ClusterState, later_ms: i64) -> String {
     let problems = picture
         .blocked
         .iter()
-        .map(|it| format!("{}: {}\n", it.what, it.code));
+        .map(|it| format!("{}: {}\n", it.subject, it.code.as_str()));
     summary(&picture.services) + &String::from_iter(problems)
 }
 

@@ -1,21 +1,12 @@
 //! When an instance that does not answer is restarted.
 
-use quorate_core::api::service::{HostReport, Redundancy, ServiceReport, Verdict};
+use quorate_core::api::service::{HostReport, ServiceReport, Verdict};
 
 /// Time during which the instance works counts this many times less. So a busy one is spared, and one in an endless loop is not.
 const BUSY_FACTOR: u64 = 30;
 /// After this time without a restart, earlier ones no longer lengthen the wait.
 const FORGOTTEN_MS: u64 = 3_600_000;
 const DOUBLINGS_MAX: u32 = 5;
-
-/// Whether the service goes on without this host's instance, if `others` of all `hosts` work.
-pub fn is_spare(redundancy: Redundancy, others: usize, hosts: usize) -> bool {
-    match redundancy {
-        Redundancy::Copies => others > 0,
-        Redundancy::Majority => others > hosts / 2,
-        Redundancy::Failover => false,
-    }
-}
 
 /// Whether the instance fails for a reason of its own.
 pub fn is_at_fault(own: &HostReport, service: &ServiceReport) -> bool {
@@ -160,18 +151,6 @@ mod tests {
         assert_eq!(fault(false), None);
         assert_eq!(restarts(60, |_| fault(true).unwrap().activity(true)), [30]);
         assert!(restarts(60, |_| Fault::NoAnswer.activity(true)).is_empty());
-    }
-
-    #[test]
-    fn neither_the_last_copy_nor_a_majority_is_given_up() {
-        assert_eq!(
-            [0, 1].map(|it| is_spare(Redundancy::Copies, it, 2)),
-            [false, true]
-        );
-        assert_eq!(
-            [(1, 3), (2, 3), (2, 4)].map(|it| is_spare(Redundancy::Majority, it.0, it.1)),
-            [false, true, false]
-        );
     }
 
     #[test]

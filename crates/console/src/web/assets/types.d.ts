@@ -6,7 +6,7 @@ type Subject = { node: string } | { resource: string };
 
 interface Failure { status?: number; reason: string; help?: string }
 interface Offer { verb: string; target: string; role: string; action: { action: string; node?: string | null } }
-interface Attention { health: Health; what: string; why: string; fix: string; offers: Offer[] }
+interface Attention { health: Health; what: string; why: string; fix: string; consequences: string[]; offers: Offer[] }
 interface Served { name: string; health: Health; state: string; places: string; remark: string; hours: Health[]; day: string }
 interface Transition { done: number; total: number; steps: string[] }
 interface ClusterNode { name: string; health: Health; state: string; remarks: string; is_online: boolean; is_standby: boolean }

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use crate::base::ids::NodeName;
 
-/// Reasons that are worded when they arise. A row is `Variant { fields } = "code", "text", "help";` and the help is optional.
+/// Reasons that are worded when they arise. A row is `Variant { fields } = "code", "text", "help";` and the help is optional. Commands follow it as in `fix!`.
 macro_rules! reasons {
     (
         $(#[$doc:meta])* $name:ident, $(#[$code_doc:meta])* $codes:ident;
-        $($variant:ident $({ $($field:ident: $type:ty),* })? = $code:literal, $text:literal $(, $help:literal)?;)*
+        $($variant:ident $({ $($field:ident: $type:ty),* })? = $code:literal, $text:literal $(, $help:literal $(, $purpose:ident $line:literal $(on $host:ident)?)*)?;)*
     ) => {
         $(#[$doc])*
         #[derive(Debug, Clone, PartialEq, Eq)]
@@ -63,8 +63,16 @@ macro_rules! reasons {
             /// The next step for the operator; empty if there is none.
             #[must_use]
             pub fn help(&self) -> String {
+                self.fix().text
+            }
+
+            /// The next step with its commands.
+            #[must_use]
+            pub fn fix(&self) -> quorate_problem::Fix {
                 match self {
-                    $(Self::$variant $({ $($field),* })? => first!($(format!($help),)? String::new()),)*
+                    $(Self::$variant $({ $($field),* })? => first!(
+                        $(quorate_problem::fix!($help $(, $purpose $line $(on $host)?)*),)? quorate_problem::Fix::default()
+                    ),)*
                 }
             }
         }

@@ -20,6 +20,16 @@ fn codes_are_unique() {
 }
 
 #[test]
+fn each_wait_has_a_problem_code() {
+    for wait in WaitCode::ALL {
+        assert!(
+            quorate_problem::Code::named(wait.as_str()).is_some(),
+            "{wait:?}"
+        );
+    }
+}
+
+#[test]
 fn refusals_pass_between_this_version_and_the_first_release() {
     let nothing = Refusal::NothingToClear {
         resource: "db".into(),

@@ -3,26 +3,27 @@
 use crate::base::ids::NodeName;
 
 reasons! {
-    /// Why a node waits. `recover` is the advice for a peer that does not return.
+    /// Why a node waits. `recover` and `lost` are the words before `quorate recover`, and its options.
     Wait,
     /// The stable code of a [`Wait`].
     WaitCode;
-    PeerNotSeen { peer: NodeName, recover: String } = "waiting-for-peer", "this node has started and is waiting for {peer}",
-        "start {peer}; {recover}";
-    PeerLost { peer: NodeName, why: String, recover: String } = "peer-lost", "{peer} is lost, and this node cannot continue alone: {why}",
-        "start {peer}; {recover}";
+    PeerNotSeen { peer: NodeName, recover: String, lost: String } = "waiting-for-peer", "this node has started and is waiting for {peer}",
+        "start {peer}; {recover} {}", LastResort "quorate recover{lost}";
+    PeerLost { peer: NodeName, why: String, recover: String, lost: String } = "peer-lost", "{peer} is lost, and this node cannot continue alone: {why}",
+        "start {peer}; {recover} {}", LastResort "quorate recover{lost}";
     PeerLostFencingSuspended { peer: NodeName, why: String } = "peer-lost-fencing-suspended",
         "{peer} is lost, and this node cannot continue alone: {why}",
-        "start or reconnect {peer}; to power it off and continue without it, run `quorate fence {peer}`";
+        "start or reconnect {peer}; to power it off and continue without it, run {}", Repair "quorate fence {peer}";
     FencingPeer { peer: NodeName } = "fencing-peer", "{peer} is being fenced";
-    FencingPeerFailed { peer: NodeName, failures: u32, next: String, recover: String } = "fencing-peer-failed",
+    FencingPeerFailed { peer: NodeName, failures: u32, next: String, recover: String, lost: String } = "fencing-peer-failed",
         "{peer} is lost, and fencing it failed {failures} times; {next}",
-        "test its fence device with `quorate fence check {peer}` and retry with `quorate fence {peer}`, or start {peer}; {recover}";
+        "test its fence device with {} and retry with {}, or start {peer}; {recover} {}",
+        Inspect "quorate fence check {peer}", Repair "quorate fence {peer}", LastResort "quorate recover{lost}";
     RemovalUnconfirmed { peer: NodeName } = "removal-unconfirmed",
         "{peer} was removed but has not confirmed that it stopped; until it does, neither remaining voter can continue without the other",
-        "start {peer} once more; if it is permanently powered off, run `quorate fence confirm {peer}`";
+        "start {peer} once more; if it is permanently powered off, run {}", LastResort "quorate fence confirm {peer}";
     DiskHung { node: NodeName } = "disk-hung", "a disk write on {node} is not completing",
-        "check `journalctl -k` on {node}; if the disk does not recover, reboot {node}";
+        "check {}; if the disk does not recover, reboot {node}", Inspect "journalctl -k" on node;
     OtherLineage { peer: NodeName } = "other-lineage", "{peer} belongs to another lineage",
         "One of the two nodes was forced to continue alone. Decide which node has the correct data. Stop the other node, wipe its state \
          directory and join it again.";
@@ -53,8 +54,8 @@ reasons! {
         "scheduling is paused: {node} has not responded since this node started alone";
     FormerMember { node: NodeName } = "former-member-not-fenced",
         "scheduling is paused until {node} is powered off: `quorate recover` gave it up, and it may have taken over while this node was down",
-        "if its fence device is stopped, run `quorate start DEVICE`; if {node} is powered off or wiped, run `quorate fence confirm {node}`; if \
-         it will not return, remove it from the fence devices (`quorate edit`)";
+        "if its fence device is stopped, run `quorate start DEVICE`; if {node} is powered off or wiped, run {}; if \
+         it will not return, remove it from the fence devices (`quorate edit`)", LastResort "quorate fence confirm {node}";
     Unseen { node: NodeName } = "node-unseen", "scheduling is paused: {node} has not responded yet";
     SelfStop { node: NodeName } = "waiting-for-self-stop",
         "scheduling is paused: {node} is lost and will not be fenced (stonith-enabled=false); its resources will start elsewhere once its \
@@ -63,7 +64,7 @@ reasons! {
 
     NotFenceable { node: NodeName, why: String } = "no-fence-device", "it cannot be fenced: {why}. If it fails, its resources stay blocked",
         "add a fence device for {node}, or add {node} to `pcmk_host_list` or `pcmk_host_map` of a device that controls it \
-         (`quorate edit`); then run `quorate fence check {node}`";
+         (`quorate edit`); then run {}", Inspect "quorate fence check {node}";
     NoPowerReading = "no-power-reading", "no fence device can confirm that it is powered off. If it fails, the other node has no quorum",
         "add a device that reads the power state (such as fence_ipmilan), SBD on a shared disk, or a third voter: `quorate join --witness`";
 }

@@ -105,7 +105,10 @@ pub(super) fn check_move(
         None => (String::new(), own),
     };
     let why = format!("{prefix}{}", verdict.reason.text);
-    Err(refused(&why, verdict.way_out.as_ref().unwrap_or(&see)))
+    Err(refused(
+        &why,
+        verdict.way_out.as_ref().map_or(&see, |fix| &fix.text),
+    ))
 }
 
 /// Whether a ban leaves a running resource without a node.

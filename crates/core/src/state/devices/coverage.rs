@@ -8,30 +8,9 @@ use crate::base::ids::NodeName;
 use crate::state::ClusterState;
 use crate::state::{facts, leases};
 
-/// Why a server is not protected, and the fix.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Gap {
-    /// The cause and its consequence.
-    pub why: String,
-    /// What the operator can do.
-    pub help: String,
-    /// The stable code.
-    pub code: &'static str,
-}
-
-impl From<Wait> for Gap {
-    fn from(wait: Wait) -> Self {
-        Self {
-            why: wait.to_string(),
-            help: wait.help(),
-            code: wait.code().as_str(),
-        }
-    }
-}
-
 /// All servers that are not protected.
 #[must_use]
-pub fn gaps(state: &ClusterState) -> Vec<(&NodeName, Gap)> {
+pub fn gaps(state: &ClusterState) -> Vec<(&NodeName, Wait)> {
     let devices = of(state);
     let servers = state.members.iter();
     servers
@@ -42,11 +21,11 @@ pub fn gaps(state: &ClusterState) -> Vec<(&NodeName, Gap)> {
 
 /// The same for one server, which need not be a member yet.
 #[must_use]
-pub fn gap(state: &ClusterState, server: &NodeName) -> Option<Gap> {
+pub fn gap(state: &ClusterState, server: &NodeName) -> Option<Wait> {
     gap_among(&of(state), state, server)
 }
 
-fn gap_among(devices: &[Device], state: &ClusterState, server: &NodeName) -> Option<Gap> {
+fn gap_among(devices: &[Device], state: &ClusterState, server: &NodeName) -> Option<Wait> {
     let is_empty = state.configuration.primitives().next().is_none();
     // A single node has no peer that could fence it or take over.
     if is_empty || state.members.len() < 2 || !facts::is_fencing_enabled(state) {
@@ -64,24 +43,18 @@ fn gap_among(devices: &[Device], state: &ClusterState, server: &NodeName) -> Opt
     let has_watchdog = status.is_some_and(|status| status.watchdog_ms.is_some());
     let acts = |level: &Vec<Device>| level.iter().all(|device| device.agent != KDUMP_AGENT);
     match topology::levels(devices, state, server) {
-        Ok(levels) if !levels.iter().any(acts) => Some(
-            Wait::NotFenceable {
-                node: server.clone(),
-                why: format!("{KDUMP_AGENT} confirms only a kernel crash"),
-            }
-            .into(),
-        ),
+        Ok(levels) if !levels.iter().any(acts) => Some(Wait::NotFenceable {
+            node: server.clone(),
+            why: format!("{KDUMP_AGENT} confirms only a kernel crash"),
+        }),
         Err(_) if has_watchdog && !is_of_pair => None,
         Err(_) if lasting_count > 2 && is_all_leased() => None,
-        Err(why) => Some(
-            Wait::NotFenceable {
-                node: server.clone(),
-                why: why.to_string(),
-            }
-            .into(),
-        ),
+        Err(why) => Some(Wait::NotFenceable {
+            node: server.clone(),
+            why: why.to_string(),
+        }),
         Ok(levels) if is_of_pair && !levels.iter().any(|level| acts(level) && can_prove(level)) => {
-            Some(Wait::NoPowerReading.into())
+            Some(Wait::NoPowerReading)
         }
         Ok(_) => None,
     }

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use quorate_lab::{Host, LabError};
-use serde_json::Value;
+use quorate_problem::Purpose;
+use serde_json::{Value, json};
 
 use super::action::Operator;
 use crate::saved::is_healthy;
@@ -14,14 +15,6 @@ use crate::wait::failure;
 const STEADY: Duration = Duration::from_secs(20);
 /// The time for a recovery, without that of the commands.
 const RECOVERY: Duration = Duration::from_secs(180);
-/// With these, the operator states that a host is off or lost. After a repair, none is.
-const CONFIRMING_LOSS: [&str; 5] = [
-    "fence confirm",
-    "--force",
-    "recover",
-    "bootstrap",
-    "quorate remove",
-];
 
 /// `null` if the host does not answer.
 pub fn status(host: &Host) -> Value {
@@ -38,27 +31,18 @@ pub fn status(host: &Host) -> Value {
         .unwrap_or_default()
 }
 
-/// A command is quoted, or ends a clause.
-fn commands(advice: &str) -> Vec<&str> {
-    let parts = advice
-        .split('`')
-        .enumerate()
-        .flat_map(|(index, part)| match index % 2 {
-            1 => vec![part],
-            _ => part
-                .split(';')
-                .filter_map(|it| it.rsplit(": ").next())
-                .collect(),
-        });
-    parts
-        .map(str::trim)
-        .filter(|it| {
-            ["quorate ", "systemctl ", "cp "]
-                .iter()
-                .any(|name| it.starts_with(name))
-                && !it.contains("--watch")
-                && !CONFIRMING_LOSS.iter().any(|word| it.contains(word))
-        })
+/// The commands that `status` prints for the causes, each with its host if it names one. A last resort states that a host is off or
+/// lost, and after a repair none is.
+fn commands(status: &Value) -> Vec<(&str, Option<&str>)> {
+    if status["error"]["code"] == "daemon-unreachable" {
+        return vec![("systemctl start quorate", None)];
+    }
+    let problems = status["blocked"].as_array().into_iter().flatten();
+    problems
+        .filter(|problem| problem["caused_by"].is_null())
+        .flat_map(|problem| problem["commands"].as_array().into_iter().flatten())
+        .filter(|command| command["purpose"] != json!(Purpose::LastResort))
+        .filter_map(|command| Some((command["line"].as_str()?, command["host"].as_str())))
         .collect()
 }
 
@@ -99,17 +83,9 @@ pub fn recover(operator: Operator<'_>, mut sequel: Option<String>) -> Result<(),
         }
         due.extend(sequel.clone().map(|it| (it, lead)));
         for (asked, status) in &all {
-            let problems = status["blocked"]
-                .as_array()
-                .into_iter()
-                .flatten()
-                .chain([&status["error"]]);
-            for advice in problems.filter_map(|it| it["way_out"].as_str().or(it["help"].as_str())) {
-                let host = hosts
-                    .iter()
-                    .find(|it| advice.contains(&format!("on {}", it.name())))
-                    .unwrap_or(asked);
-                due.extend(commands(advice).into_iter().map(|it| (it.to_owned(), host)));
+            for (line, name) in commands(status) {
+                let host = hosts.iter().find(|host| Some(host.name()) == name);
+                due.insert(line.to_owned(), host.unwrap_or(asked));
             }
         }
         shown.retain(|line, _| due.contains_key(line));
@@ -143,17 +119,5 @@ pub fn recover(operator: Operator<'_>, mut sequel: Option<String>) -> Result<(),
             )));
         }
         std::thread::sleep(Duration::from_secs(2));
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    #[test]
-    fn commands_are_quoted_or_end_a_clause() {
-        let advice = "run `quorate up`, or raise `workers`; to restart it now: quorate restart a --node b; if it is off: quorate fence confirm b";
-        assert_eq!(
-            super::commands(advice),
-            ["quorate up", "quorate restart a --node b"]
-        );
     }
 }

@@ -15,7 +15,7 @@ use quorate_import::finding::Kind;
 use quorate_import::source::Source;
 use quorate_import::survey::{self, Request, Survey};
 use quorate_import::target::Target;
-use quorate_import::{INTERRUPTED, Names, Wishes, copy, cutover};
+use quorate_import::{AccountOptions, INTERRUPTED, Names, copy, cutover};
 use quorate_mariadb::{Login, account};
 use quorate_probe::settings::{self, Settings};
 use quorate_status::galera::roster::Roster;
@@ -23,7 +23,7 @@ use serde_json::json;
 use tokio::signal::unix::{SignalKind, signal};
 
 use super::{failed, read_config};
-use crate::cli::ticker::Ticker;
+use quorate_operations::ticker::Ticker;
 
 const SMALL_FILE_BYTES: u64 = 1 << 20;
 
@@ -169,7 +169,7 @@ impl Args {
                 "name each database once",
             ));
         }
-        let wishes = Wishes {
+        let account_options = AccountOptions {
             skipped: self.skip_account,
             hashes: self
                 .passwords
@@ -182,7 +182,7 @@ impl Args {
             source,
             databases,
             follows: self.follow,
-            wishes,
+            account_options,
             keystone: self.keystone,
         })
     }

@@ -10,16 +10,16 @@ use quorate_backup::config::Config;
 use quorate_backup::plan::{self, Target};
 use quorate_backup::restore::{Point, Restored};
 use quorate_backup::server::Server;
-use quorate_backup::{archiver, site, utc};
+use quorate_backup::utc;
 use quorate_client::clock;
 use quorate_client::context::Context;
 use quorate_client::error::{Error, ErrorCode, Exit, Result};
 use serde_json::json;
 
-use super::cluster::Daemon;
+use super::Source;
 use super::list::{transaction_json, transaction_line};
-use super::replace::Database;
-use super::{Source, failed, read_config, with_progress};
+use quorate_operations::database::restore::{InPlace, Installed, fill_new_site};
+use quorate_operations::database::{confirm, read_config, with_progress};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -117,25 +117,14 @@ pub fn run(args: &Args, config: &Path, context: &Context) -> Result {
         ));
     } else if let Some(files) = &args.new_site {
         let takes_over = args.source.from.is_none();
-        if takes_over && with_progress(|_| archive.is_in_use(&catalog))? {
-            return Err(Error::new(
-                ErrorCode::StillRunning,
-                "a running site still writes to this destination",
-                "to rehearse, give the new site a destination of its own, and pass this one as --restore-from",
-            ));
-        }
-        fill_new_site(&read_config(config)?, &archive, &catalog, &point, files)?;
-        if let Some((timeline, _)) = catalog.current().filter(|_| takes_over) {
-            archive
-                .disown()
-                .and_then(|()| {
-                    archive.end_timeline(
-                        timeline,
-                        &format!("the site was rebuilt at {}", point.gtid()),
-                    )
-                })
-                .map_err(failed)?;
-        }
+        fill_new_site(
+            &read_config(config)?,
+            &archive,
+            &catalog,
+            &point,
+            files,
+            takes_over,
+        )?;
     } else {
         let follows = matches!(target, Target::Latest)
             && point.following.is_empty()
@@ -226,7 +215,7 @@ fn in_place(
     follows: bool,
     context: &Context,
 ) -> Result<Option<PathBuf>> {
-    let database = Database::inspect(config, context)?;
+    let restore = InPlace::prepare(config, context)?;
     let (data, gtid) = (&config.database.directory, point.gtid());
     let question = format!(
         "{}\n{}\n{}\nThis host's present data is kept in {}.before-restore.*",
@@ -235,37 +224,14 @@ fn in_place(
             true => "Later transactions are applied too, if they can be archived when the database stops.".to_owned(),
             false => format!("Every change after {gtid} will be discarded, in all databases: {}.", discarded(config, catalog, point)),
         },
-        database.effects(),
+        restore.effects(),
         data.display()
     );
-    if context.yes {
-        eprintln!("{question}");
-    }
-    context.confirm(&question)?;
-    let (restored, _lock) =
-        with_progress(|progress| Restored::build_beside(config, archive, point, progress))?;
-    let (aside, ended) = database.replace(|| {
-        if let Err(error) =
-            own_archive(config, context).and_then(|it| archiver::finish(config, &it))
-        {
-            eprintln!(
-                "warning: the last transactions may be only in the data that is kept aside: {error}"
-            );
-        }
-        if follows {
-            let rest = point.rest(archive, &|_| ()).map_err(failed)?;
-            if rest.count > 0 {
-                restored.advance(archive, &rest, &|_| ()).map_err(failed)?;
-                (point.last, point.count) = (rest.last, point.count + rest.count);
-            }
-        }
-        let ended = end_timeline(
-            config,
-            context,
-            &format!("the database was restored to {}", point.gtid()),
-        );
-        Ok((restored.install(data).map_err(failed)?, ended))
-    })?;
+    confirm(context, &question)?;
+    let Installed {
+        aside,
+        ended_timeline,
+    } = restore.run(archive, point, follows)?;
     let gtid = point.gtid();
     context.note(&format!(
         "The database is restored to {gtid}, and serves clients."
@@ -276,11 +242,11 @@ fn in_place(
             aside.display()
         ));
     }
-    if let Some(ended) = ended {
+    if let Some(ended) = ended_timeline {
         context.note(
             "The cluster now takes a new base backup. It continues if you interrupt this command.",
         );
-        if !database.wait_for_backup(ended) {
+        if !restore.wait_for_backup(ended) {
             eprintln!(
                 "warning: the new base backup is not stored yet; `quorate status` shows its state"
             );
@@ -288,60 +254,4 @@ fn in_place(
     }
     context.note("If passwords or services in the site's files have changed since that point, run `quorate up`.");
     Ok(aside)
-}
-
-fn own_archive(config: &Config, context: &Context) -> quorate_backup::Result<Archive> {
-    let archive = Archive::open(&config.destination, &config.key_file)?;
-    Daemon::new(context)
-        .require_owner(&archive)
-        .map(|()| archive)
-}
-
-/// Returns the timeline that has ended. The cluster then takes a new base backup.
-pub fn end_timeline(config: &Config, context: &Context, reason: &str) -> Option<u32> {
-    let ended = own_archive(config, context).and_then(|archive| {
-        let current = archive.catalog()?.current().map(|(number, _)| number);
-        current.map_or(Ok(()), |number| archive.end_timeline(number, reason))?;
-        Ok(current)
-    });
-    ended
-        .inspect_err(|error| {
-            eprintln!("warning: cannot end the timeline at the destination: {error}");
-        })
-        .ok()?
-}
-
-fn fill_new_site(
-    config: &Config,
-    archive: &Archive,
-    catalog: &Catalog,
-    point: &Point,
-    files: &Path,
-) -> Result<()> {
-    let is_running = || std::os::unix::net::UnixStream::connect(&config.database.socket).is_ok();
-    let require_stopped = || match is_running() {
-        true => Err(Error::new(
-            ErrorCode::StillRunning,
-            "a database server runs on this host",
-            "stop it",
-        )),
-        false => Ok(()),
-    };
-    require_stopped()?;
-    if !site::unpack(archive, catalog, files).map_err(failed)? {
-        let help = "check that the copy of the destination is complete: without Keystone's keys, stored credentials are unreadable";
-        return Err(Error::new(
-            ErrorCode::NoBackup,
-            "the destination has no file site-*.tar.age",
-            help,
-        ));
-    }
-    let (restored, _lock) =
-        with_progress(|progress| Restored::build_beside(config, archive, point, progress))?;
-    require_stopped()?;
-    restored
-        .install(&config.database.directory)
-        .map_err(failed)?;
-
-    Ok(())
 }

@@ -10,19 +10,19 @@ use serde_json::json;
 use quorate_probe::settings as probes;
 
 pub use settings::Settings;
-pub use steps::{is_rebuilding, restore_script};
 
-use super::mariadb::{self, ERROR_LOG};
-use super::{Endpoint, Reach, Service, galera, keystone, security};
+use super::{Endpoint, Reach, Service};
 use crate::Result;
+use crate::common::mariadb::{self, ERROR_LOG};
+use crate::common::{galera, keystone, security, shared_disk};
 use crate::distribution::Family;
 use crate::file::{Kind, Role, Site, Source, setting_text};
-use crate::plan::{Observed, Replication};
+use crate::plan::{Observed, Phase, Replication};
 use crate::secrets::Secrets;
-use crate::steps::Run;
 use crate::steps::configuration::{self, Part};
 use crate::steps::files::File;
 use crate::steps::restart::Unit;
+use crate::steps::{Run, Step, Steps, follow_up, in_turn};
 use crate::template::template;
 
 /// The name of its part of the configuration.
@@ -64,44 +64,6 @@ const ARCHIVE_NOVA: &str = "install -d -o nova -g nova -m 750 /var/log/nova && \
     { out=$(setpriv --reuid nova --regid nova --init-groups nova-manage db archive_deleted_rows --until-complete --all-cells \
     --before \"$(date -u -d '30 days ago' +%F)\" 2>&1) || [ $? = 1 ] || { echo \"$out\" >&2; exit 1; }; }";
 
-/// Server options that a site may override.
-const DEFAULTS: [(&str, &str); 3] = [
-    ("binlog_expire_logs_seconds", "259200"),
-    // Otherwise only an administrator could create a trigger, as Keystone's migrations do. Rows are logged, so it is safe.
-    ("log_bin_trust_function_creators", "1"),
-    ("max_binlog_size", "64M"),
-];
-
-/// Server options that restores depend on.
-fn fixed_options(site: &Site) -> Vec<(&'static str, &'static str)> {
-    let common = [
-        ("log_bin", "binlog"),
-        ("server_id", "1"),
-        ("sync_binlog", "1"),
-    ];
-    let own: &[_] = match site.kind() {
-        Kind::Galera => &[
-            ("log_slave_updates", "ON"),
-            ("wsrep_gtid_mode", "ON"),
-            // The default. A joining server takes its donor's value, so another one would not apply on a running site.
-            ("wsrep_gtid_domain_id", "0"),
-            // For writes that Galera does not replicate.
-            ("gtid_domain_id", "1"),
-        ],
-        _ => &[("binlog_format", "ROW"), ("gtid_domain_id", "0")],
-    };
-    [&common[..], own].concat()
-}
-
-/// The server options that `[backup]` adds.
-pub fn server_options(site: &Site) -> Vec<(&'static str, &'static str)> {
-    let options = site
-        .backup
-        .as_ref()
-        .map(|_| [&DEFAULTS[..], &fixed_options(site)].concat());
-    options.unwrap_or_default()
-}
-
 fn database_hosts(site: &Site) -> Vec<&str> {
     site.names(|role| !role.is_witness())
 }
@@ -109,7 +71,7 @@ fn database_hosts(site: &Site) -> Vec<&str> {
 /// The resource and the data directory.
 fn database(site: &Site) -> (&'static str, String) {
     match site.kind() {
-        Kind::SharedDisk(storage) => (super::shared_disk::DATABASE, storage.data_directory()),
+        Kind::SharedDisk(storage) => (shared_disk::DATABASE, storage.data_directory()),
         _ => (galera::RESOURCE, galera::DATA_DIRECTORY.to_owned()),
     }
 }
@@ -122,25 +84,16 @@ impl Service for Destination<'_> {
         PART
     }
 
-    fn packages(&self, _: &Site, _: Role) -> Vec<&'static str> {
-        Vec::new()
-    }
-
-    fn files(&self, _: &Site, _: &Secrets, _: &str) -> Vec<File> {
-        Vec::new()
-    }
-
-    fn resources(&self, _: &Site, _: &Secrets) -> String {
-        String::new()
-    }
-
     fn inspect(&self, run: &Run<'_>, _: &str) -> Result<()> {
         steps::inspect(run)
     }
 
-    fn prepare(&self, run: &Run<'_>, _: &str) -> Result<()> {
-        steps::host_services(run, Some(self.0))?;
-        steps::prepare_new_site(run, self.0)
+    fn steps<'a>(&'a self, run: &'a Run<'a>, phase: Phase) -> Steps<'a> {
+        let steps = [
+            steps::host_services(run, Some(self.0)),
+            steps::prepare_new_site(run, self.0),
+        ];
+        in_turn(steps).only_if(phase == Phase::Prepare)
     }
 }
 
@@ -249,10 +202,26 @@ impl Service for Backup<'_> {
         Some(PART)
     }
 
-    fn start(&self, run: &Run<'_>, lead: &str) -> Result<()> {
-        steps::finish_rebuild(run, self.0)?;
-        let (name, text) = (PART, self.resources(run.site, run.secrets));
-        configuration::apply(run, lead, &Part::new(name, text))
+    fn steps<'a>(&'a self, run: &'a Run<'a>, phase: Phase) -> Steps<'a> {
+        let is_stopped = [ARCHIVE, JOBS]
+            .iter()
+            .any(|unit| run.seen.stopped.contains(*unit));
+        let lacks_host = self
+            .0
+            .host(run.site)
+            .is_some_and(|host| run.seen.absent.contains(host));
+        match phase {
+            Phase::Start => in_turn([
+                steps::finish_rebuild(run, self.0),
+                configuration::apply(run, Part::new(PART, self.resources(run.site, run.secrets))),
+            ]),
+            Phase::Complete if !is_stopped && !lacks_host => in_turn([
+                follow_up(|| steps::wait_for_new_base(run, run.lead()))
+                    .only_if(run.seen.lacks_backups),
+                follow_up(|| steps::wait_for_backup(run, run.lead())),
+            ]),
+            _ => Steps::default(),
+        }
     }
 
     fn starts_with(&self, _: &str) -> bool {
@@ -269,32 +238,18 @@ impl Service for Backup<'_> {
         place::observe(run, seen);
         Ok(())
     }
-
-    fn complete(&self, run: &Run<'_>, lead: &str) -> Result<()> {
-        if [ARCHIVE, JOBS]
-            .iter()
-            .any(|it| run.seen.stopped.contains(*it))
-            || self
-                .0
-                .host(run.site)
-                .is_some_and(|it| run.seen.absent.contains(it))
-        {
-            return Ok(());
-        }
-        if run.seen.lacks_backups {
-            steps::wait_for_new_base(run, lead)?;
-        }
-        steps::wait_for_backup(run, lead)
-    }
 }
 
 /// Stops the services of a site that no longer has `[backup]`. The backups stay.
-pub fn remove(run: &Run<'_>, lead: &str) -> Result<()> {
-    if run.site.backup.is_some() || configuration::recorded(run, PART)?.is_empty() {
-        return Ok(());
-    }
-    steps::host_services(run, None)?;
-    configuration::apply(run, lead, &Part::new(PART, String::new()))
+pub fn remove<'a>(run: &'a Run<'a>) -> Steps<'a> {
+    let remove = Step::new(run.lead(), "former backups").choose(|| {
+        let steps = [
+            steps::host_services(run, None),
+            configuration::apply(run, Part::new(PART, String::new())),
+        ];
+        Ok(in_turn(steps).only_if(!configuration::recorded(run, PART)?.is_empty()))
+    });
+    remove.only_if(run.site.backup.is_none())
 }
 
 fn store_address(site: &Site, host: &str) -> String {
@@ -310,9 +265,6 @@ impl Backup<'_> {
             site.is_control_plane()
                 .then(|| json!([BROKER_EXPORT, site.rabbitmq.export_command()])),
         );
-        let runs_nova = super::openstack::all(site)
-            .into_iter()
-            .any(|it| it.own_part() == Some("nova"));
         let site_ca: &[_] = match site.tls().is_offered() {
             true => &[security::TRUSTED_FILE, security::ISSUER_FILE],
             false => &[],
@@ -335,7 +287,7 @@ impl Backup<'_> {
             ],
             "paths": ([&CLUSTER_CA[..], &KEYSTONE_KEYS, site_ca].concat()),
             "exports": exports,
-            "housekeeping": Vec::from_iter(runs_nova.then_some(("nova", ["sh", "-c", ARCHIVE_NOVA]))),
+            "housekeeping": Vec::from_iter(site.runs("nova").then_some(("nova", ["sh", "-c", ARCHIVE_NOVA]))),
         })
     }
 

@@ -1,9 +1,9 @@
 //! The `[backup]` table.
 
 use crate::Result;
+use crate::common::mariadb;
 pub use crate::file::tables::backup::Settings;
 use crate::file::{Kind, Role, Site, Source, period_s};
-use crate::services::mariadb;
 
 const DAY_S: u32 = 86_400;
 
@@ -100,7 +100,7 @@ impl Settings {
         )?;
         let data = match site.kind() {
             Kind::SharedDisk(storage) => storage.directory.as_str(),
-            _ => crate::services::galera::DATA_DIRECTORY,
+            _ => crate::common::galera::DATA_DIRECTORY,
         };
         let is_usable =
             |path: &str| is_directory(path) && !std::path::Path::new(path).starts_with(data);
@@ -154,7 +154,7 @@ impl Settings {
                 "name a host from [hosts] that has an `address`",
             )?;
         }
-        let fixed = super::fixed_options(site);
+        let fixed = crate::common::backup::fixed_options(site);
         for key in site.mariadb.keys() {
             let name = mariadb::normalized(key);
             source.require(
@@ -195,9 +195,9 @@ mod tests {
             ("max_connections = 2048", "binlog_ignore_db = \"nova\""),
         ] {
             let line = line_number(&good, good.find(right).expect(right));
-            let problem = Site::parse("site.toml", &good.replacen(right, wrong, 1)).unwrap_err();
+            let error = Site::parse("site.toml", &good.replacen(right, wrong, 1)).unwrap_err();
             let place = format!("site.toml:{line}: ");
-            assert!(problem.message.starts_with(&place), "{wrong}: {problem:?}");
+            assert!(error.message.starts_with(&place), "{wrong}: {error:?}");
         }
     }
 }

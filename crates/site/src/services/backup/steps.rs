@@ -1,27 +1,25 @@
 //! The steps of backups: the hosts' own services, rebuilding a lost site, and the first backup.
 
+use quorate_problem::Code;
+
 use super::{
     ARCHIVE, BROKER_EXPORT, CLUSTER_EXPORT, JOBS, KEY_FILE, KEY_SECRET, KEYSTONE_KEYS, STORE,
     Settings,
 };
+use crate::common::backup::{REBUILDING, restore_script, saved_files};
+use crate::common::{galera, keystone, rabbitmq, shared_disk};
 use crate::file::Kind;
-use crate::host::{Script, cmd, sh};
-use crate::services::{galera, keystone, rabbitmq, shared_disk};
+use crate::host::{cmd, sh};
 use crate::steps::restart::Unit;
-use crate::steps::{Change, Run, Step, insist, items, mark, require};
-use crate::{Problem, Restore, Result};
+use crate::steps::{
+    Change, Run, Step, Steps, follow_up, in_turn, items, mark, on_each, refuse_unless, require,
+};
+use crate::{Error, Restore, Result};
 
 const SCRIPTS: &str = include_str!("scripts.sh");
 
 /// The mark of the controller on which `up --restore` has restored the database.
 const RESTORED: &str = "backup.restored";
-/// Its mark until the brokers have their definitions too.
-const REBUILDING: &str = "backup.rebuilding";
-
-/// Where the site's files are unpacked.
-fn saved_files(settings: &Settings) -> String {
-    format!("{}/restored-site", settings.work_directory)
-}
 
 fn has_database(run: &Run<'_>) -> Result<bool> {
     let name = match run.site.kind() {
@@ -35,43 +33,12 @@ fn servers<'a>(run: &Run<'a>) -> Vec<&'a str> {
     run.names(|role| !role.is_witness())
 }
 
-/// Fills the data directory of a host that is in no cluster yet, if this run restores.
-pub fn restore_script(run: &Run<'_>) -> Option<Script> {
-    let (restore, files) = (run.restores?, saved_files(run.site.backup.as_ref()?));
-    let options = Vec::from_iter(
-        restore
-            .from
-            .iter()
-            .map(|it| format!("--from={it}"))
-            .chain(restore.skipped.iter().map(|it| format!("--skip={it}"))),
-    );
-    Some(
-        cmd![
-            "quorate",
-            "database",
-            "restore",
-            "--to",
-            restore.to,
-            options,
-            "--new-site",
-            files
-        ]
-        .quietly()
-        .then(mark(REBUILDING)),
-    )
-}
-
-/// Whether `up --restore` has filled this host's data directory, and has not finished yet.
-pub fn is_rebuilding(run: &Run<'_>, host: &str) -> Result<bool> {
-    run.is_marked(host, REBUILDING)
-}
-
 /// A deleted line in the secrets file gets a new value, with which the existing backups could not be read.
 pub fn inspect(run: &Run<'_>) -> Result<()> {
     let keys = Vec::from_iter(run.secrets.get(KEY_SECRET).split(' '));
     run.each(&run.names(|role| !role.is_witness()), |host| {
         let present = run.sh(host, &cmd!["read_if_present", KEY_FILE])?;
-        insist(
+        refuse_unless(
             present.is_empty() || present.lines().any(|key| keys.contains(&key)),
             format!(
                 "{host}: `{KEY_SECRET}` lacks the key that the existing backups are encrypted to"
@@ -81,8 +48,8 @@ pub fn inspect(run: &Run<'_>) -> Result<()> {
             ),
         )
     })?;
-    let is_own_rebuild = || Ok::<_, Problem>(run.marked(&servers(run), REBUILDING)?.is_some());
-    insist(
+    let is_own_rebuild = || Ok::<_, Error>(run.marked(&servers(run), REBUILDING)?.is_some());
+    refuse_unless(
         run.restores.is_none() || !has_database(run)? || is_own_rebuild()?,
         "--restore is for new hosts, and this site has a database",
         "run `quorate up` without it; `quorate database restore` on a server restores a running site",
@@ -90,34 +57,38 @@ pub fn inspect(run: &Run<'_>) -> Result<()> {
 }
 
 /// Runs the guard and the store where `settings` need them, and nowhere else.
-pub fn host_services(run: &Run<'_>, settings: Option<&Settings>) -> Result<()> {
-    let site = run.site;
-    let on_host = |host: &str| {
-        let store = settings.filter(|it| it.host(site) == Some(host));
-        if let Some(Settings { destination, .. }) = store {
-            let create = cmd!["install", "-d", "-m", "700", destination];
-            let step = Step::new(host, "backup directory");
-            run.ensure_that(
-                &step,
-                &cmd!["test", "-d", destination],
-                "create it",
-                &create,
-            )?;
-        }
-        match store {
-            Some(_) => Unit::systemd(STORE).keep_enabled(run, host),
+pub fn host_services<'a>(run: &'a Run<'a>, settings: Option<&Settings>) -> Steps<'a> {
+    on_each(run.all_hosts(), |host| {
+        match settings.filter(|it| it.host(run.site) == Some(host)) {
+            Some(Settings { destination, .. }) => {
+                let (exists, create) = (
+                    cmd!["test", "-d", destination],
+                    cmd!["install", "-d", "-m", "700", destination],
+                );
+                let directory = run.ensure_that(
+                    &Step::new(host, "backup directory"),
+                    &exists,
+                    "create it",
+                    &create,
+                );
+                in_turn([directory, Unit::systemd(STORE).keep_enabled(run, host)])
+            }
             None => Unit::systemd(STORE).keep_disabled(run, host),
         }
-    };
-    run.each(&run.all_hosts(), on_host).map(drop)
+    })
 }
 
 /// Before the first start: restores the database, or makes sure that nothing waits to be restored.
-pub fn prepare_new_site(run: &Run<'_>, settings: &Settings) -> Result<()> {
-    if has_database(run)? {
-        return Ok(());
-    }
+pub fn prepare_new_site<'a>(run: &'a Run<'a>, settings: &'a Settings) -> Steps<'a> {
     let host = servers(run)[0];
+    let steps = in_turn([
+        follow_up(move || test_destination(run, settings, host)),
+        restore(run, settings, host),
+    ]);
+    Step::new(host, "backup destination").choose(|| Ok(steps.only_if(!has_database(run)?)))
+}
+
+fn test_destination(run: &Run<'_>, settings: &Settings, host: &str) -> Result<()> {
     let step = Step::new(host, "backup destination").hint("check [backup] in the site file");
     let list = || {
         run.json(
@@ -128,13 +99,13 @@ pub fn prepare_new_site(run: &Run<'_>, settings: &Settings) -> Result<()> {
         )
     };
     run.wait(&step.patience_s(10), || list().map(drop))?;
-    if run.restores.is_none_or(|it| it.from.is_some()) && !run.is_plan {
+    if run.restores.is_none_or(|it| it.from.is_some()) {
         // The new site would back itself up there, and the other site's backups would expire.
         let has_data = match run.site.kind() {
             Kind::SharedDisk(storage) => shared_disk::has_database(run, storage)?,
             _ => run.is_marked(host, RESTORED)?,
         };
-        insist(
+        refuse_unless(
             has_data || items(&list()?["bases"]).is_empty(),
             format!(
                 "{} has backups, and the hosts have no database",
@@ -143,11 +114,15 @@ pub fn prepare_new_site(run: &Run<'_>, settings: &Settings) -> Result<()> {
             "pass --restore alone to rebuild the site from them, or choose another destination for a new site",
         )?;
     }
+    Ok(())
+}
+
+fn restore<'a>(run: &'a Run<'a>, settings: &Settings, host: &'a str) -> Steps<'a> {
     // Shared disks are filled when they have their file system.
     let (Some(Restore { to: target, .. }), Some(restore), Kind::Galera) =
         (run.restores, restore_script(run), run.site.kind())
     else {
-        return Ok(());
+        return Steps::default();
     };
     let files = saved_files(settings);
     let script = restore
@@ -170,10 +145,16 @@ pub fn prepare_new_site(run: &Run<'_>, settings: &Settings) -> Result<()> {
 }
 
 /// Gives the brokers their saved definitions. Users and permissions that exist have just been set from the secrets file, and stay.
-pub fn finish_rebuild(run: &Run<'_>, settings: &Settings) -> Result<()> {
-    let Some(host) = run.marked(&servers(run), REBUILDING)? else {
-        return Ok(());
-    };
+pub fn finish_rebuild<'a>(run: &'a Run<'a>, settings: &'a Settings) -> Steps<'a> {
+    Step::new(run.lead(), "rebuild").choose(|| {
+        let host = run.marked(&servers(run), REBUILDING)?;
+        Ok(host.map_or_else(Steps::default, |host| {
+            finish_rebuild_on(run, settings, host)
+        }))
+    })
+}
+
+fn finish_rebuild_on<'a>(run: &'a Run<'a>, settings: &Settings, host: &'a str) -> Steps<'a> {
     let exports = format!("{}/exports", saved_files(settings));
     let (name, work) = match run.site.is_control_plane() {
         true => ("saved broker definitions", "import the saved ones"),
@@ -181,8 +162,8 @@ pub fn finish_rebuild(run: &Run<'_>, settings: &Settings) -> Result<()> {
     };
     let summary =
         format!("{work}; the former cluster configuration is in {exports}/{CLUSTER_EXPORT}");
-    let check = || Ok(Change::unless(!run.is_marked(host, REBUILDING)?, &summary));
-    run.ensure(&Step::new(host, name), check, || {
+    let check = move || Ok(Change::unless(!run.is_marked(host, REBUILDING)?, &summary));
+    Step::new(host, name).ensure(check, move || {
         if !run.site.is_control_plane() {
             return run.execute(host, &cmd!["unmark", REBUILDING]);
         }
@@ -236,14 +217,15 @@ pub fn wait_for_backup(run: &Run<'_>, lead: &str) -> Result<()> {
         .longer_while(sh!(has_no_failed_backup));
     run.wait(&step, || {
         let status = run.status(lead)?;
-        let is_fatal = |it: &&serde_json::Value| {
-            ["backup-archive-behind", "backup-missing"]
-                .contains(&it["code"].as_str().unwrap_or_default())
-        };
-        let problems = items(&status["backups"]["blocked"]);
-        let reasons = Vec::from_iter(problems.iter().filter_map(|it| it["why"].as_str()));
+        let fatal = [Code::BackupArchiveBehind, Code::BackupMissing];
+        let causes = [Code::BackupDestination, Code::BackupFailed];
+        let problems = status
+            .blocked
+            .iter()
+            .filter(|it| it.is_one_of(&fatal) || it.is_one_of(&causes));
+        let reasons = Vec::from_iter(problems.clone().map(|it| it.why.as_str()));
         require(
-            status["backups"].is_object() && !problems.iter().any(|it| is_fatal(&it)),
+            status.backups.is_some() && !problems.into_iter().any(|it| it.is_one_of(&fatal)),
             reasons.join("; "),
         )
     })
@@ -286,7 +268,8 @@ mod tests {
             let restore = Restore::default();
             run.restores = Some(&restore);
             assert_eq!(inspect(&run).is_ok(), is_rebuilding == "yes");
-            prepare_new_site(&run, inputs.0.backup.as_ref().unwrap()).unwrap();
+            run.perform(prepare_new_site(&run, inputs.0.backup.as_ref().unwrap()))
+                .unwrap();
             assert!(hosts.calls("database restore").is_empty());
         }
     }
@@ -297,7 +280,8 @@ mod tests {
             inputs(&without("[backup]", &example())),
             Scripted::default(),
         );
-        remove(&hosts.run(&inputs), "c1").unwrap();
+        let run = hosts.run(&inputs);
+        run.perform(remove(&run)).unwrap();
         assert!(hosts.calls("systemctl").is_empty() && hosts.calls("quorate ").is_empty());
     }
 }

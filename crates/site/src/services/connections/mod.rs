@@ -4,7 +4,8 @@ use std::net::IpAddr;
 
 use quorate_probe::settings as probes;
 
-use super::{Balancing, Endpoint, Reach, Service, galera, keystone, mariadb, unit_clone};
+use super::{Balancing, Endpoint, Reach, Service, unit_clone};
+use crate::common::{galera, keystone, mariadb};
 use crate::file::{Role, Site};
 use crate::plan::Replication;
 use crate::secrets::Secrets;
@@ -81,9 +82,4 @@ impl Service for Connections {
 
 fn controllers(site: &Site) -> Vec<IpAddr> {
     Vec::from_iter(site.controllers().iter().map(|it| site.address_of(it)))
-}
-
-/// Lines for a unit's `[Service]` section. With them, each stop first sends new clients elsewhere, and waits `wait_s` for the others.
-pub fn drain_before_stop(address: IpAddr, ports: &[u16], wait_s: u32) -> String {
-    template!(Systemd, "drain.service", {"address": crate::file::in_url(address), "ports": ports, "wait_s": wait_s})
 }

@@ -142,8 +142,8 @@ mod tests {
             ("fd00::1", "[FD00:0:0::0001]:623"),
             ("bmc.example.org", "https://BMC.example.org./"),
         ] {
-            let problem = site("fence_ipmilan", first, second).unwrap_err();
-            assert!(problem.message.contains("`c1` and `c2`"), "{problem:?}");
+            let error = site("fence_ipmilan", first, second).unwrap_err();
+            assert!(error.message.contains("`c1` and `c2`"), "{error:?}");
         }
         site("fence_ipmilan", "10.0.9.1", "10.0.9.10").unwrap();
         site("fence_ipmilan", "10.0.9.1:6231", "10.0.9.1:6232").unwrap();
@@ -155,7 +155,7 @@ mod tests {
     fn one_virtual_machine_for_two_hosts_is_refused() {
         let good = crate::blueprint::tests::fenced_by("aws");
         Site::parse("site.toml", &good).unwrap();
-        let problem = Site::parse("site.toml", &good.replace("of-c2", "of-c1")).unwrap_err();
-        assert!(problem.message.contains("`c1` and `c2`"), "{problem:?}");
+        let error = Site::parse("site.toml", &good.replace("of-c2", "of-c1")).unwrap_err();
+        assert!(error.message.contains("`c1` and `c2`"), "{error:?}");
     }
 }

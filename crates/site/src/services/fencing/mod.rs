@@ -1,11 +1,7 @@
 //! A fence device for each host: its BMC, its hypervisor or its cloud.
 
-mod agents;
 mod bmc;
-pub mod levels;
 mod verify;
-
-pub use agents::{PRESETS, Preset, packages};
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -14,6 +10,7 @@ use quorate_model::stored_secrets;
 use serde_json::json;
 
 use super::Service;
+use crate::common::fencing::{device_of, levels, levels_of, packages};
 pub use crate::file::tables::fencing::Settings;
 use crate::file::{Host, Kind, Role, Site, Source, setting_text};
 use crate::host::cmd;
@@ -21,7 +18,7 @@ use crate::secrets::Secrets;
 use crate::steps::Run;
 use crate::steps::files::File;
 use crate::template::template;
-use crate::{Problem, Result};
+use crate::{Error, Result};
 
 /// Where a host has the BMCs' passwords, one file for each host.
 const PASSWORDS: &str = "/etc/quorate/bmc";
@@ -51,19 +48,6 @@ impl Settings {
 }
 
 pub struct Fencing;
-
-/// The ID of a host's device, if it has one. A witness runs nothing, so it has one only if the file describes it.
-pub fn device_of(site: &Site, name: &str) -> Option<String> {
-    let host = &site.hosts[name];
-    let is_described = host.role != Role::Witness || host.bmc.is_some() || !host.fence.is_empty();
-    (site.fencing.is_some() && is_described).then(|| format!("fence-{name}"))
-}
-
-/// A host's levels of power devices, as `fencing_topology` writes them.
-pub fn levels_of(site: &Site, host: &str) -> Vec<String> {
-    let further = levels::all(site).filter_map(|it| it.of(host));
-    device_of(site, host).into_iter().chain(further).collect()
-}
 
 /// Whether the servers' watchdogs count when their devices have failed. Disks that can fence are used instead.
 fn has_watchdog_fallback(site: &Site) -> bool {
@@ -203,7 +187,7 @@ impl Service for Fencing {
             for address in answer.lines().filter_map(|line| line.split(' ').next()) {
                 let other = seen.insert((address.to_owned(), port), target);
                 if let Some(other) = other.filter(|other| *other != target) {
-                    return Err(Problem::input(
+                    return Err(Error::input(
                         format!(
                             "on {lead}, the BMCs of `{other}` and `{target}` both resolve to {address}, so fencing one host would power off the other"
                         ),

@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use super::{PASSWORD, device_of, levels};
 use crate::host::cmd;
 use crate::steps::{Run, Step};
-use crate::{Problem, Result};
+use crate::{Error, Result};
 
 pub fn changed_devices(run: &Run<'_>, lead: &str) -> Result<()> {
     let (site, seen) = (run.site, &run.seen);
-    let Some(settings) = site.fencing.as_ref().filter(|_| !run.insists) else {
+    let Some(settings) = site.fencing.as_ref().filter(|_| !run.is_forced) else {
         return Ok(());
     };
     // A site of an earlier version has no record to compare with.
@@ -71,7 +71,7 @@ fn ask(
     agent: &str,
     mut parameters: BTreeMap<&str, String>,
 ) -> Result<()> {
-    if !run.holds(from, &cmd!["command", "-v", agent])? {
+    if !run.succeeds(from, &cmd!["command", "-v", agent])? {
         return Ok(());
     }
     parameters.retain(|name, _| {
@@ -89,9 +89,9 @@ fn ask(
                 from,
                 &cmd!["timeout", "60", agent].with_input(&input).quietly(),
             )
-            .map_err(|problem| {
-                Problem::input(
-                    format!("{agent} fails with these settings: {}", problem.message),
+            .map_err(|error| {
+                Error::input(
+                    format!("{agent} fails with these settings: {}", error.message),
                     "correct its address, user or password, or pass --force",
                 )
             })

@@ -9,36 +9,31 @@ use serde_json::json;
 
 use quorate_probe::settings as probes;
 
-pub use provider::{OPTION as PROVIDER_OPTIONS, stated_gcache};
-pub use steps::{BOOTSTRAPPING, PREPARED};
+pub use provider::stated_gcache;
 
-use super::mariadb::accounts::{self, Passwords};
-use super::mariadb::{self, CHECK_USER, ERROR_LOG};
-use super::security::Certificate;
-use super::watch;
-use super::{Balancing, Endpoint, Reach, Service, unit_clone};
+use super::{Balancing, Endpoint, Event, Reach, Service, unit_clone};
 use crate::Result;
+use crate::common::galera::{DATA_DIRECTORY, PROVIDER_OPTIONS, RESOURCE, WRITER};
+use crate::common::mariadb::accounts::{self, Passwords};
+use crate::common::mariadb::{self, CHECK_USER, ERROR_LOG};
+use crate::common::security::Certificate;
+use crate::common::watch;
 use crate::distribution::Family;
 use crate::file::tables::defaults::SERVER_OPTIONS;
 use crate::file::{Role, Site, Source};
-use crate::plan::Replication;
+use crate::plan::{Phase, Replication};
 use crate::secrets::Secrets;
-use crate::steps::Run;
 use crate::steps::files::File;
 use crate::steps::restart::Unit;
+use crate::steps::{Run, Steps, follow_up, in_turn};
 use crate::template::template;
 
-/// The name of the resource, and of HAProxy's section.
-pub const RESOURCE: &str = "galera";
-/// The resource that makes one server writable.
-pub const WRITER: &str = "galera-writer";
 const CHECK_UNIT: &str = "galera-python-clustercheck";
 /// The unit that comes with the arbitrator's package.
 const ARBITRATOR_UNIT: &str = "garb";
 /// With TLS, the arbitrator runs as this user, so that no other process can read its key.
 const ARBITRATOR_USER: &str = "quorate-arbitrator";
 const ARBITRATOR_CERTIFICATE: &str = "arbitrator";
-pub const DATA_DIRECTORY: &str = "/var/lib/mysql";
 
 const REPLICATION: Endpoint = Endpoint::new(4567, "Galera's replication", Reach::Hosts);
 const BETWEEN_MEMBERS: [Endpoint; 3] = [
@@ -299,13 +294,42 @@ impl Service for Galera {
         galera + &unit_clone(site, CHECK_UNIT)
     }
 
-    fn before_files(&self, run: &Run<'_>, _: &str) -> Result<()> {
-        steps::require_replicated_tables(run)?;
-        steps::require_transfer_script(run, &options(run.site)["wsrep_sst_method"])
+    fn steps<'a>(&'a self, run: &'a Run<'a>, phase: Phase) -> Steps<'a> {
+        let (lead, site) = (run.lead(), run.site);
+        match phase {
+            Phase::BeforeFiles => in_turn([
+                steps::require_replicated_tables(run),
+                follow_up(|| {
+                    steps::require_transfer_script(run, &options(site)["wsrep_sst_method"])
+                }),
+            ]),
+            Phase::Prepare => steps::prepare_data(run),
+            Phase::Settle => in_turn([
+                follow_up(|| steps::wait_for_all(run)),
+                mariadb::time_zones::ensure(run, lead).only_if(site.is_like_one_server()),
+                accounts::ensure(run, lead, Passwords::AlsoOld),
+            ]),
+            Phase::Complete => follow_up(|| steps::wait_for_writer(run, lead)),
+            Phase::Finish => {
+                accounts::ensure(run, lead, Passwords::RemoveOld).unlisted_if(run.is_new_site())
+            }
+            _ => Steps::default(),
+        }
     }
 
-    fn prepare(&self, run: &Run<'_>, _: &str) -> Result<()> {
-        steps::prepare_data(run)
+    fn on(&self, run: &Run<'_>, lead: &str, host: &str, event: Event<'_>) -> Result<()> {
+        match event {
+            Event::Restarting(RESOURCE) => steps::hand_over(run, lead, host),
+            Event::Restarted(RESOURCE) => steps::wait_for_all(run),
+            Event::Returned => {
+                steps::wait_for_all(run)?;
+                if run.site.hosts[host].role == Role::Controller {
+                    mariadb::upgrade_tables(run, host)?;
+                }
+                steps::wait_for_writer(run, lead)
+            }
+            _ => Ok(()),
+        }
     }
 
     fn restarts(&self) -> Vec<(Unit, Replication)> {
@@ -313,39 +337,6 @@ impl Service for Galera {
             (Unit::systemd(CHECK_UNIT), Replication::Copies),
             (server_unit(), Replication::Copies),
         ]
-    }
-
-    fn settle(&self, run: &Run<'_>, lead: &str) -> Result<()> {
-        steps::wait_for_all(run)?;
-        if run.site.is_like_one_server() {
-            mariadb::time_zones::ensure(run, lead)?;
-        }
-        super::security::exceptions::grant(run)?;
-        accounts::ensure(run, lead, Passwords::AlsoOld)
-    }
-
-    fn restart(&self, run: &Run<'_>, lead: &str, unit: &Unit, host: &str) -> Result<()> {
-        if unit.name == RESOURCE {
-            steps::restart(run, lead, host)
-        } else {
-            unit.restart_on(run, lead, host)
-        }
-    }
-
-    fn complete(&self, run: &Run<'_>, lead: &str) -> Result<()> {
-        steps::wait_for_writer(run, lead)
-    }
-
-    fn returned(&self, run: &Run<'_>, lead: &str, host: &str) -> Result<()> {
-        steps::wait_for_all(run)?;
-        if run.site.hosts[host].role == Role::Controller {
-            mariadb::upgrade_tables(run, host)?;
-        }
-        steps::wait_for_writer(run, lead)
-    }
-
-    fn finish(&self, run: &Run<'_>, lead: &str) -> Result<()> {
-        accounts::ensure(run, lead, Passwords::RemoveOld)
     }
 }
 

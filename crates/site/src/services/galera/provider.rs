@@ -4,13 +4,11 @@ use quorate_galera::QUEUE_MAX;
 
 use super::{ARBITRATOR_CERTIFICATE, REPLICATION};
 use crate::Result;
+use crate::common::galera::PROVIDER_OPTIONS as OPTION;
+use crate::common::{mariadb, security};
+use crate::file::tables::security::Tls;
 use crate::file::tables::sizes::GCACHE;
 use crate::file::{Role, Site, Source, in_url};
-use crate::services::mariadb;
-use crate::services::security::{self, Tls};
-
-/// The key in `[mariadb]`.
-pub const OPTION: &str = "wsrep_provider_options";
 
 /// Options that would defeat the election of the server with the newest data.
 const FORBIDDEN: [&str; 6] = [

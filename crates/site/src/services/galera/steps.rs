@@ -1,18 +1,15 @@
 //! Galera's steps: data directories, the first bootstrap, waits and restarts.
 
-use super::{BETWEEN_MEMBERS, DATA_DIRECTORY, RESOURCE, WRITER, server_unit};
+use super::BETWEEN_MEMBERS;
+use crate::common::galera::{BOOTSTRAPPING, DATA_DIRECTORY, PREPARED, RESOURCE, WRITER};
+use crate::common::haproxy;
+use crate::common::mariadb::{self, ERROR_LOG, sql};
 use crate::host::{Script, cmd, sh};
-use crate::services::mariadb::{self, ERROR_LOG, sql};
-use crate::services::{Endpoint, haproxy};
-use crate::steps::{Change, Run, Step, mark, require};
-use crate::{Problem, Result};
+use crate::services::Endpoint;
+use crate::steps::{Change, Run, Step, Steps, follow_up, in_turn, mark, on_each, require};
+use crate::{Error, Result};
 
 const SCRIPTS: &str = include_str!("scripts.sh");
-
-/// The mark of a controller whose data directory belongs to this site.
-pub const PREPARED: &str = "database";
-/// The mark of the controller from which the database is being bootstrapped.
-pub const BOOTSTRAPPING: &str = "database.bootstrap";
 
 fn step<'a>(host: &'a str, name: &str) -> Step<'a> {
     let ports = Endpoint::open_between_hosts(&BETWEEN_MEMBERS);
@@ -27,7 +24,7 @@ pub fn require_transfer_script(run: &Run<'_>, method: &str) -> Result<()> {
     run.each(&run.controllers(), |host| {
         let step = Step::new(host, "state transfers").hint(hint).patience_s(0);
         run.wait(&step, || {
-            let exists = run.holds(host, &cmd!["command", "-v", name])?;
+            let exists = run.succeeds(host, &cmd!["command", "-v", name])?;
             require(exists, format!("{name} is not installed"))
         })
     })
@@ -35,24 +32,27 @@ pub fn require_transfer_script(run: &Run<'_>, method: &str) -> Result<()> {
 }
 
 /// The new defaults make a table of another engine read-only, and convert it. The servers' rows of it must not differ by then.
-pub fn require_replicated_tables(run: &Run<'_>) -> Result<()> {
-    let is_changed = (run.seen.difference.iter()).any(|keys| keys.contains_key("defaults"));
-    if !is_changed || !run.site.is_like_one_server() {
-        return Ok(());
-    }
-    for host in run.controllers() {
-        if !run.holds(host, &mariadb::is_running())? {
-            continue;
+pub fn require_replicated_tables<'a>(run: &'a Run<'a>) -> Steps<'a> {
+    let test = move |host| {
+        if !run.succeeds(host, &mariadb::is_running())? {
+            return Ok(());
         }
         let tables = sql(run, host, &quorate_mariadb::engines::list_query())?.replace('\t', ".");
-        if let Some(tables) = quorate_galera::contents::some_of(tables.lines()) {
-            return Err(Problem::failed(
+        quorate_galera::contents::some_of(tables.lines()).map_or(Ok(()), |tables| {
+            Err(Error::diagnosed(
                 format!("`defaults` cannot be changed while Galera does not replicate {tables}"),
-                "run `quorate database repair` on the server that `quorate status` names, and then `quorate up` again",
-            ));
-        }
-    }
-    Ok(())
+                "run `quorate database repair` on the server that `quorate status` names",
+            ))
+        })
+    };
+    // The tables can change after the plan, so they are listed again.
+    let steps = on_each(run.controllers(), |host| {
+        in_turn([
+            Step::new(host, "table engines").verify(move || test(host)),
+            follow_up(move || test(host)),
+        ])
+    });
+    steps.only_if(run.seen.changed().any(|key| key == "defaults") && run.site.is_like_one_server())
 }
 
 /// The databases in a data directory, apart from MariaDB's own.
@@ -61,51 +61,88 @@ fn own_databases(run: &Run<'_>, host: &str) -> Result<String> {
     Ok(run.sh(host, &script)?.trim().to_owned())
 }
 
-/// The controller whose data includes that of all others.
-fn newest<'h>(run: &Run<'_>, controllers: &[&'h str]) -> Result<&'h str> {
-    let contents = run.each(controllers, |host| own_databases(run, host))?;
-    let hosts = Vec::from_iter(
-        controllers
-            .iter()
-            .zip(contents)
-            .filter(|it| !it.1.is_empty())
-            .map(|it| *it.0),
-    );
-    if hosts.len() < 2 {
-        return Ok(hosts.first().unwrap_or(&controllers[0]));
+/// The controllers that have databases of their own.
+fn with_data<'a>(run: &Run<'a>) -> Result<Vec<&'a str>> {
+    let controllers = run.controllers();
+    let contents = run.each(&controllers, |host| own_databases(run, host))?;
+    let hosts = controllers
+        .into_iter()
+        .zip(contents)
+        .filter(|(_, databases)| !databases.is_empty());
+    Ok(hosts.map(|(host, _)| host).collect())
+}
+
+/// The controller that an earlier run has chosen to bootstrap from.
+fn chosen<'a>(run: &Run<'a>) -> Result<Option<&'a str>> {
+    let controllers = run.controllers();
+    match run.marked(&controllers, PREPARED)? {
+        None => run.marked(&controllers, BOOTSTRAPPING),
+        prepared => Ok(prepared),
     }
-    let script = Script::from_iter((!run.is_plan).then(|| sh!(recover_position, DATA_DIRECTORY)))
-        .then(sh!(saved_position, DATA_DIRECTORY));
-    let texts = run.each(&hosts, |host| run.sh(host, &script))?;
-    let positions = Option::<Vec<_>>::from_iter(texts.iter().map(|it| {
-        let (uuid, seqno) = it.trim().split_once(' ')?;
-        Some((uuid, seqno.parse::<u64>().ok()?))
+}
+
+/// The controller whose data includes that of all others.
+fn newest<'a>(run: &Run<'a>) -> Result<&'a str> {
+    let hosts = with_data(run)?;
+    if hosts.len() < 2 {
+        return Ok(hosts.first().copied().unwrap_or(run.controllers()[0]));
+    }
+    let texts = run.each(&hosts, |host| {
+        run.sh(host, &sh!(saved_position, DATA_DIRECTORY))
+    })?;
+    let positions = Option::<Vec<_>>::from_iter(texts.iter().map(|text| {
+        let (uuid, seqno) = text.trim().split_once(' ')?;
+        Some((uuid, seqno.parse::<i64>().ok()?))
     }));
-    require(
-        !run.is_plan || !texts.iter().any(|it| it.contains(" -1")),
-        "the servers' positions must be recovered first",
-    )?;
-    let comparable = positions.filter(|all| all.iter().all(|it| it.0 == all[0].0));
-    comparable.and_then(|all| hosts.iter().zip(all).rev().max_by_key(|it| it.1.1)).map(|it| *it.0).ok_or_else(|| Problem::failed(
-format!("{} have databases without a common Galera history, so it is not known which are the newest", hosts.join(" and ")),
-format!("move the content of {DATA_DIRECTORY} away on all but the right host"),
-))
+    let message = format!(
+        "{} have databases without a common Galera history, so it is not known which are the newest",
+        hosts.join(" and ")
+    );
+    let positions = positions.unwrap_or_default();
+    // A plan has not recovered the positions of servers that have crashed.
+    require(positions.iter().all(|(_, seqno)| *seqno >= 0), &message)?;
+    let is_comparable = positions
+        .windows(2)
+        .all(|pair| matches!(pair, [(one, _), (other, _)] if one == other));
+    let best = hosts
+        .into_iter()
+        .zip(positions)
+        .rev()
+        .max_by_key(|(_, (_, seqno))| *seqno);
+    best.filter(|_| is_comparable)
+        .map(|(host, _)| host)
+        .ok_or_else(|| Error::diagnosed(message, keep_one()))
+}
+
+fn keep_one() -> String {
+    format!("move the content of {DATA_DIRECTORY} away on all but the right host")
 }
 
 /// Bootstraps from one controller, once. The others get a directory that a state transfer can replace.
-pub fn prepare_data(run: &Run<'_>) -> Result<()> {
-    let controllers = run.controllers();
-    let mut source = run.marked(&controllers, PREPARED)?;
-    if source.is_none() {
-        let host = run
-            .marked(&controllers, BOOTSTRAPPING)?
-            .map_or_else(|| newest(run, &controllers), Ok)?;
-        bootstrap(run, host)?;
-        source = Some(host);
-    }
-    let others = Vec::from_iter(controllers.into_iter().filter(|host| Some(*host) != source));
-    run.each(&others, |host| prepare_joiner(run, host))
-        .map(drop)
+pub fn prepare_data<'a>(run: &'a Run<'a>) -> Steps<'a> {
+    let recover_positions = follow_up(|| {
+        let hosts = match chosen(run)? {
+            None => with_data(run)?,
+            Some(_) => Vec::new(),
+        };
+        match hosts.len() {
+            0 | 1 => Ok(()),
+            _ => run.execute_on(&hosts, &sh!(recover_position, DATA_DIRECTORY)),
+        }
+    });
+    let step = Step::new(run.lead(), "database files").hint(keep_one());
+    let prepare = step
+        .usually("bootstrap Galera from the newest data")
+        .choose(|| {
+            let source = chosen(run)?.map_or_else(|| newest(run), Ok)?;
+            let mut others = run.controllers();
+            others.retain(|host| *host != source);
+            Ok(in_turn([
+                bootstrap(run, source),
+                on_each(others, |host| prepare_joiner(run, host)),
+            ]))
+        });
+    in_turn([recover_positions, prepare])
 }
 
 fn install_system_tables() -> Script {
@@ -113,8 +150,8 @@ fn install_system_tables() -> Script {
 }
 
 /// Starts the server alone and without a network, and stops it cleanly. That gives it a state UUID, so the agent bootstraps from it.
-fn bootstrap(run: &Run<'_>, host: &str) -> Result<()> {
-    let check = || {
+fn bootstrap<'a>(run: &'a Run<'a>, host: &'a str) -> Steps<'a> {
+    let check = move || {
         if run.is_marked(host, PREPARED)? {
             return Ok(None);
         }
@@ -137,15 +174,14 @@ fn bootstrap(run: &Run<'_>, host: &str) -> Result<()> {
             check_account
         ))
         .then(mark(PREPARED));
-    run.ensure(&step(host, "database files"), check, || {
-        run.execute(host, &script)
-    })
+    step(host, "database files").ensure(check, move || run.execute(host, &script))
 }
 
-fn prepare_joiner(run: &Run<'_>, host: &str) -> Result<()> {
-    let has_history = cmd!["test", "-e", format!("{DATA_DIRECTORY}/grastate.dat")];
-    let has_data = || Ok(!own_databases(run, host)?.is_empty() || run.holds(host, &has_history)?);
-    let check = || {
+fn prepare_joiner<'a>(run: &'a Run<'a>, host: &'a str) -> Steps<'a> {
+    let has_history = || cmd!["test", "-e", format!("{DATA_DIRECTORY}/grastate.dat")];
+    let has_data =
+        move || Ok(!own_databases(run, host)?.is_empty() || run.succeeds(host, &has_history())?);
+    let check = move || {
         if run.is_marked(host, PREPARED)? {
             return Ok(None);
         }
@@ -156,7 +192,7 @@ fn prepare_joiner(run: &Run<'_>, host: &str) -> Result<()> {
             Change::to("prepare for a state transfer").asking(question),
         ))
     };
-    run.ensure(&step(host, "database files"), check, || {
+    step(host, "database files").ensure(check, move || {
         let aside = Script::from_iter(has_data()?.then(|| cmd!["set_aside", DATA_DIRECTORY]));
         let script = aside.then(install_system_tables()).then(mark(PREPARED));
         run.execute(host, &script)
@@ -230,23 +266,27 @@ pub fn wait_for_writer(run: &Run<'_>, lead: &str) -> Result<()> {
     })
 }
 
-/// The writer hands its role over first.
-pub fn restart(run: &Run<'_>, lead: &str, host: &str) -> Result<()> {
+/// Before the writer restarts, another server takes its role.
+pub fn hand_over(run: &Run<'_>, lead: &str, host: &str) -> Result<()> {
     let report = cmd!["quorate", "--json", "galera", "report"].allowing(6);
     if run.json(lead, &report)?["writer"] == host {
         run.execute(lead, &cmd!["quorate", "galera", "switchover"])?;
     }
-    server_unit().restart_on(run, lead, host)?;
-    wait_for_all(run)
+    Ok(())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::ProblemKind;
+    use crate::ErrorKind;
     use crate::blueprint::tests::example;
     use crate::host::scripted::Scripted;
+    use crate::services::galera::{Galera, server_unit};
     use crate::services::tests::inputs;
+
+    fn prepare_data(run: &Run<'_>) -> Result<()> {
+        run.perform(super::prepare_data(run))
+    }
 
     /// Only c2 has data.
     fn new_hosts() -> Scripted {
@@ -269,8 +309,8 @@ mod tests {
 
         let mut hosts = new_hosts();
         hosts.refuses = true;
-        let problem = prepare_data(&hosts.run(&inputs)).unwrap_err();
-        assert_eq!(problem.kind, ProblemKind::NotConfirmed);
+        let error = prepare_data(&hosts.run(&inputs)).unwrap_err();
+        assert_eq!(error.kind, ErrorKind::NotConfirmed);
         assert!(hosts.calls("install_system_tables").is_empty());
     }
 
@@ -321,7 +361,14 @@ mod tests {
             .on("wsrep_local_state_comment", "state\tSynced\n")
             .on("wsrep_cluster_size", "size\t3\n");
         for host in ["c1", "c2"] {
-            restart(&hosts.run(&inputs(&example())), "c1", host).unwrap();
+            crate::services::restart(
+                &hosts.run(&inputs(&example())),
+                "c1",
+                &Galera,
+                &server_unit(),
+                host,
+            )
+            .unwrap();
         }
         hosts.assert_order(&[
             "restart galera --node c1",

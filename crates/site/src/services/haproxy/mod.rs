@@ -1,32 +1,24 @@
 //! HAProxy and the virtual address. Its sections follow from the other services' endpoints.
 
-mod runtime;
-
 use quorate_probe::settings as probes;
-
-pub use runtime::{checks_tls, is_served};
 
 use serde_json::json;
 
-use super::security::{self, Certificate, PUBLIC_FILE, PUBLIC_SECRET};
-use super::watch;
-use super::{Reach, Service, galera, unit_clone};
-use crate::Result;
+use super::{Reach, Service, unit_clone};
+use crate::common::haproxy::{ADMIN_SOCKET, SETTINGS_FILE, UNIT};
+use crate::common::security::{self, Certificate, PUBLIC_FILE, PUBLIC_SECRET};
+use crate::common::{address, galera, watch};
 use crate::distribution::Family;
 use crate::file::{Role, Site};
 use crate::host::sh;
+use crate::plan::Phase;
 use crate::secrets::Secrets;
-use crate::steps::Run;
 use crate::steps::files::File;
 use crate::steps::restart::Unit;
+use crate::steps::{Run, Steps, follow_up, in_turn};
 use crate::template::template;
 
 const SCRIPTS: &str = include_str!("scripts.sh");
-
-pub const UNIT: &str = "haproxy";
-
-/// HAProxy's runtime API.
-const ADMIN_SOCKET: &str = "/run/haproxy-admin.sock";
 
 /// Keeps the route to the writer across a reload.
 const STATE_FILE: &str = "/run/haproxy-galera.state";
@@ -35,8 +27,6 @@ const CERTIFICATE: &str = "proxy";
 
 const HOLD_FILE: &str = "/etc/haproxy/haproxy-hold.lua";
 const HOLD: &str = include_str!("templates/haproxy-hold.lua");
-
-pub const SETTINGS_FILE: &str = "/etc/haproxy/haproxy.cfg";
 
 /// The filter that requires TLS of the database's clients if the site has exceptions.
 const TLS_FILE: &str = "/etc/haproxy/haproxy-tls.lua";
@@ -81,7 +71,7 @@ impl Service for Haproxy {
                     .map(|host| json!([host, site.address_of(host)])),
             )
         };
-        let exceptions = security::exceptions::of(site).map(|settings| {
+        let exceptions = security::exceptions(site).map(|settings| {
             let networks = settings.networks_without_tls.iter();
             json!({
                 "file": TLS_FILE,
@@ -104,7 +94,7 @@ impl Service for Haproxy {
             "own": site.address_of(host),
             "tls": security::tls_files(site, CERTIFICATE),
             "public": has_public.then_some(PUBLIC_FILE),
-            "clients": security::firewall::clients(site),
+            "clients": security::clients(site),
             "exceptions": exceptions,
         });
         let mut files = vec![
@@ -160,28 +150,27 @@ impl Service for Haproxy {
                 "socket": ADMIN_SOCKET,
                 "state_file": STATE_FILE,
                 "copies": site.controllers().len(),
-                "lease": super::address::lease(site),
+                "lease": address::lease(site),
                 "unfit": quorate_model::UNFIT_ATTRIBUTE,
-                "address": super::address::primitive(site, "address", [20, 5]),
+                "address": address::primitive(site, "address", [20, 5]),
             })
     }
 
-    fn prepare(&self, run: &Run<'_>, lead: &str) -> Result<()> {
-        if run.is_plan {
-            return Ok(());
+    fn steps<'a>(&'a self, run: &'a Run<'a>, phase: Phase) -> Steps<'a> {
+        let reload = Unit::systemd(UNIT).in_turn(run, "reload", |host| {
+            run.execute(host, &sh!(reload_haproxy))
+        });
+        match phase {
+            Phase::Prepare => in_turn([
+                follow_up(|| run.execute_on(&run.controllers(), &sh!(load_haproxy_profile)))
+                    .only_if(run.site.distribution().family == Family::Suse),
+                // HAProxy takes a new server for up. Before its host joins, that refuses clients at once; while it starts, it would keep them waiting.
+                reload
+                    .unlisted_if(true)
+                    .only_if(run.seen.changed().any(|key| key.starts_with("hosts."))),
+            ]),
+            Phase::Refresh => reload,
+            _ => Steps::default(),
         }
-        if run.site.distribution().family == Family::Suse {
-            run.execute_on(&run.controllers(), &sh!(load_haproxy_profile))?;
-        }
-        // HAProxy takes a new server for up. Before its host joins, that refuses clients at once; while it starts, it would keep them waiting.
-        match run.seen.changed().any(|it| it.starts_with("hosts.")) {
-            true => self.refresh(run, lead),
-            false => Ok(()),
-        }
-    }
-
-    fn refresh(&self, run: &Run<'_>, _: &str) -> Result<()> {
-        let reload = |host: &str| run.execute(host, &sh!(reload_haproxy));
-        Unit::systemd(UNIT).in_turn(run, "reload", reload)
     }
 }

@@ -2,21 +2,18 @@
 
 use quorate_probe::settings as probes;
 
-use super::watch;
 use super::{Endpoint, Reach, Service, unit_clone};
-use crate::Result;
+use crate::common::memcached::{PORT, UNIT};
+use crate::common::watch;
 use crate::distribution::Family;
 use crate::file::{Role, Site};
-use crate::host::cmd;
 use crate::plan::Replication;
 use crate::secrets::Secrets;
-use crate::steps::Run;
 use crate::steps::files::File;
 use crate::steps::restart::Unit;
 use crate::template::template;
 
-pub const UNIT: &str = "memcached";
-pub const CACHE: Endpoint = Endpoint::new(11211, "Memcached", Reach::Local);
+const CACHE: Endpoint = Endpoint::new(PORT, "Memcached", Reach::Local);
 
 pub struct Memcached;
 
@@ -77,13 +74,4 @@ impl Service for Memcached {
     fn restarts(&self) -> Vec<(Unit, Replication)> {
         vec![(Unit::systemd(UNIT), Replication::Copies)]
     }
-}
-
-/// Empties the cache of every controller.
-pub fn flush(run: &Run<'_>) -> Result<()> {
-    let flush = cmd!["socat", "-", format!("TCP:127.0.0.1:{}", CACHE.port)];
-    run.execute_on(
-        &run.serving(run.controllers()),
-        &flush.with_input("flush_all\n"),
-    )
 }

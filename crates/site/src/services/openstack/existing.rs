@@ -2,12 +2,12 @@
 
 use quorate_mariadb::imports::{OTHER_RELEASE, RELEASE_FIX, VERSION_TABLES};
 
-use super::OpenStack;
+use super::{OpenStack, keystone};
 use crate::Result;
+use crate::common::mariadb::{self, sql};
+use crate::common::memcached;
 use crate::host::cmd;
-use crate::services::mariadb::{self, sql};
-use crate::services::{keystone, memcached};
-use crate::steps::{Run, insist};
+use crate::steps::{Run, refuse_unless};
 
 const BACKUPS: &str = "/var/backups/quorate-migrations";
 
@@ -46,7 +46,7 @@ pub fn examine(run: &Run<'_>, lead: &str, service: &OpenStack<'_>) -> Result<Opt
     let is_closed = mariadb::closed_databases(run, lead)?
         .iter()
         .any(|it| databases.contains(&it.as_str()));
-    insist(
+    refuse_unless(
         !is_closed,
         format!("the import of {name}'s databases has not ended"),
         "run `quorate database cutover`, or `quorate database import --cancel`",
@@ -84,7 +84,7 @@ pub fn examine(run: &Run<'_>, lead: &str, service: &OpenStack<'_>) -> Result<Opt
                     Vec::from_iter(versions.lines())
                 ],
             )?;
-            insist(
+            refuse_unless(
                 verdict.is_empty(),
                 format!("the schema of {database} {}", verdict.trim()),
                 RELEASE_FIX,

@@ -2,12 +2,12 @@
 
 use serde_json::json;
 
-use super::OpenStack;
+use super::{OpenStack, keystone};
+use crate::common::connections::drain_before_stop;
+use crate::common::{mariadb, memcached, rabbitmq, security};
 use crate::distribution::Family;
 use crate::file::{Site, in_url, setting_text};
 use crate::secrets::Secrets;
-use crate::services::connections::drain_before_stop;
-use crate::services::{keystone, mariadb, memcached, rabbitmq, security};
 use crate::steps::files::File;
 use crate::steps::restart::Unit;
 use crate::template::template;
@@ -83,7 +83,7 @@ impl OpenStack<'_> {
         let mut text = rabbitmq::client_settings(site, secrets)
             + &databases(site, secrets, self.name)
             + &template!(Oslo, "caches.conf", {
-                "port": memcached::CACHE.port,
+                "port": memcached::PORT,
                 "revokes_at_once": site.security.is_some() && site.runs(keystone::NAME),
                 "has_tls": site.tls().is_offered(),
             });

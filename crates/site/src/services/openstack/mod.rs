@@ -2,6 +2,10 @@
 
 mod existing;
 pub mod files;
+mod glance;
+pub mod keystone;
+pub mod nova;
+mod placement;
 mod settings;
 mod steps;
 
@@ -10,17 +14,25 @@ use quorate_probe::settings as probes;
 pub use existing::Tables;
 pub use settings::{Api, Settings, complete};
 
-use super::watch;
-use super::{Balancing, COMPONENTS, Endpoint, Reach, Service, keystone, unit_resource};
+use super::{Balancing, Endpoint, Event, Reach, Service, unit_resource};
 use crate::Result;
+use crate::common::{memcached, watch};
 use crate::file::{Role, Site, Source};
 use crate::host::Script;
-use crate::plan::Replication;
+use crate::plan::{Phase, Replication};
 use crate::secrets::Secrets;
-use crate::steps::Run;
 use crate::steps::files::File;
 use crate::steps::restart::Unit;
+use crate::steps::{Run, Steps, follow_up, in_turn};
 use crate::template::template;
+
+/// The built-in services, in the order in which `up` sets them up.
+static COMPONENTS: [&dyn Component; 4] = [
+    &keystone::Keystone,
+    &placement::Placement,
+    &glance::Glance,
+    &nova::Nova,
+];
 
 /// A built-in service: its declaration, and what a declaration cannot express.
 #[allow(unused_variables)]
@@ -69,9 +81,9 @@ pub trait Component: Sync {
         false
     }
 
-    /// As [`Service::prepare`].
-    fn prepare(&self, run: &Run<'_>, lead: &str) -> Result<()> {
-        Ok(())
+    /// Its steps in [`Phase::Prepare`].
+    fn prepare<'a>(&self, run: &'a Run<'a>) -> Steps<'a> {
+        Steps::default()
     }
 }
 
@@ -218,7 +230,7 @@ impl Service for OpenStack<'_> {
                 .then(|| watch::plain(site.address_of(host), api.own_port(), request.clone()));
             let needs = [probes::DATABASE]
                 .into_iter()
-                .chain(self.settings.openstack.then_some(super::memcached::UNIT));
+                .chain(self.settings.openstack.then_some(memcached::UNIT));
             // A unit may have the name of one of the site's own services.
             let is_taken = [
                 probes::DATABASE,
@@ -282,17 +294,48 @@ impl Service for OpenStack<'_> {
         store.map_or(Ok(()), |store| steps::inspect_store(run, self, store))
     }
 
-    fn prepare(&self, run: &Run<'_>, lead: &str) -> Result<()> {
-        if let Some(store) = self.settings.store.as_ref().filter(|_| self.settings.run) {
-            steps::prepare_store(run, lead, self, store)?;
+    fn steps<'a>(&'a self, run: &'a Run<'a>, phase: Phase) -> Steps<'a> {
+        let (runs, is_keystone) = (
+            self.settings.run,
+            self.keystone_user() == Some(keystone::ADMIN),
+        );
+        match phase {
+            Phase::Prepare => {
+                let store = self
+                    .settings
+                    .store
+                    .iter()
+                    .filter(|_| runs)
+                    .map(|store| steps::prepare_store(run, self, store));
+                in_turn(store.chain(self.component.map(|component| component.prepare(run))))
+            }
+            Phase::Tables if self.has_early_tables() => steps::set_up(run, self),
+            Phase::Start if runs => steps::start(run, self),
+            Phase::Complete if is_keystone => in_turn([
+                follow_up(|| steps::wait_for_units(run, run.lead(), self)),
+                // A Keystone of an earlier version may have written while the others restarted.
+                follow_up(|| memcached::flush(run)).only_if(
+                    run.seen
+                        .due
+                        .iter()
+                        .any(|due| due.unit == keystone::unit(run.site)),
+                ),
+                keystone::register_itself(run),
+            ]),
+            Phase::Complete => follow_up(|| steps::wait_for_units(run, run.lead(), self)),
+            Phase::Finish if runs && self.name == keystone::NAME && run.site.tls().is_offered() => {
+                steps::move_endpoints(run)
+            }
+            _ => Steps::default(),
         }
-        self.component.map_or(Ok(()), |it| it.prepare(run, lead))
     }
 
-    fn start(&self, run: &Run<'_>, lead: &str) -> Result<()> {
-        match self.settings.run {
-            true => steps::start(run, lead, self),
-            false => Ok(()),
+    fn on(&self, run: &Run<'_>, lead: &str, host: &str, event: Event<'_>) -> Result<()> {
+        match event {
+            Event::Restarted(unit) => steps::wait_ready(run, self, unit, host),
+            Event::Updated => steps::upgrade_tables(run, lead, self, host),
+            Event::Returned => steps::wait_for_units(run, lead, self),
+            Event::Stopping | Event::Restarting(_) => Ok(()),
         }
     }
 
@@ -313,52 +356,5 @@ impl Service for OpenStack<'_> {
     /// What a declared service needs is not known.
     fn starts_with(&self, previous: &str) -> bool {
         self.component.is_some_and(|it| it.starts_with(previous))
-    }
-
-    fn tables(&self, run: &Run<'_>, lead: &str) -> Result<()> {
-        if self.has_early_tables() {
-            steps::set_up(run, lead, self)
-        } else {
-            Ok(())
-        }
-    }
-
-    fn restart(&self, run: &Run<'_>, lead: &str, unit: &Unit, host: &str) -> Result<()> {
-        unit.restart_on(run, lead, host)?;
-        steps::wait_ready(run, self, &unit.name, host)
-    }
-
-    fn complete(&self, run: &Run<'_>, lead: &str) -> Result<()> {
-        steps::wait_for_units(run, lead, self)?;
-        if self.keystone_user() == Some(keystone::ADMIN) {
-            // A Keystone of an earlier version may have written while the others restarted.
-            if !run.is_plan
-                && run
-                    .seen
-                    .due
-                    .iter()
-                    .any(|it| it.0 == keystone::unit(run.site))
-            {
-                super::memcached::flush(run)?;
-            }
-            keystone::register_itself(run, lead)
-        } else {
-            Ok(())
-        }
-    }
-
-    fn updated(&self, run: &Run<'_>, lead: &str, host: &str) -> Result<()> {
-        steps::upgrade_tables(run, lead, self, host)
-    }
-
-    fn returned(&self, run: &Run<'_>, lead: &str, _: &str) -> Result<()> {
-        steps::wait_for_units(run, lead, self)
-    }
-
-    fn finish(&self, run: &Run<'_>, lead: &str) -> Result<()> {
-        match self.name == keystone::NAME && self.settings.run {
-            true => steps::move_endpoints(run, lead),
-            false => Ok(()),
-        }
     }
 }

@@ -1,11 +1,10 @@
 //! A `[services.NAME]` table. A built-in service is declared in the same form, and the site file adds to that.
 
-use super::component;
+use super::{component, glance, keystone};
 use crate::Result;
 use crate::distribution::Family;
 pub use crate::file::tables::service::{Api, Settings};
 use crate::file::{Site, Source, in_url};
-use crate::services::{glance, keystone};
 
 impl Api {
     /// Its port at each controller's own address.

@@ -1,13 +1,16 @@
 //! Starts a service: its store, its tables, its resources, and its restarts behind HAProxy.
 
-use super::{OpenStack, existing};
-use crate::Result;
+use super::{OpenStack, existing, keystone};
+use crate::common::{haproxy, rabbitmq};
 use crate::file::in_url;
 use crate::host::{Script, cmd, sh};
-use crate::services::{Service, haproxy, keystone, rabbitmq};
+use crate::services::{self, Service};
 use crate::steps::configuration::{self, Part};
 use crate::steps::restart::Unit;
-use crate::steps::{Change, Run, Step, guard, insist, mark};
+use crate::steps::{
+    Change, Run, Step, Steps, follow_up, guard, in_turn, mark, refuse_unless, require,
+};
+use crate::{ErrorKind, Result};
 
 const SCRIPTS: &str = include_str!("scripts.sh");
 
@@ -20,38 +23,43 @@ fn store_step<'a>(host: &'a str, service: &OpenStack<'_>, store: &str) -> Step<'
 
 pub fn inspect_store(run: &Run<'_>, service: &OpenStack<'_>, store: &str) -> Result<()> {
     run.each(&run.controllers(), |host| {
-        let exists = run.holds(host, &cmd!["test", "-d", store])?;
-        insist(exists, format!("{store} is not a directory"), "")
-            .map_err(|problem| run.explain(&store_step(host, service, store), problem))
+        let exists = run.succeeds(host, &cmd!["test", "-d", store])?;
+        require(exists, format!("{store} is not a directory"))
+            .map_err(|error| run.explain(&store_step(host, service, store), error))
     })
     .map(drop)
 }
 
 /// A file that the service's user creates on one controller must be there, and be that user's, on all the others.
-pub fn prepare_store(
-    run: &Run<'_>,
-    lead: &str,
-    service: &OpenStack<'_>,
-    store: &str,
-) -> Result<()> {
-    let (name, controllers) = (service.name, run.controllers());
-    let file = format!("{store}/.quorate-shared");
+pub fn prepare_store<'a>(
+    run: &'a Run<'a>,
+    service: &'a OpenStack<'a>,
+    store: &'a str,
+) -> Steps<'a> {
+    let (name, file) = (service.name, format!("{store}/.quorate-shared"));
     let is_seen = sh!(is_owned_by, name, file);
-    let first = run.first_where(&controllers, &is_seen)?.unwrap_or(lead);
-    run.ensure_that(
-        &store_step(first, service, store),
-        &is_seen,
-        &format!("give {store} to the user `{name}`"),
-        &sh!(claim_store, name, store, file),
-    )?;
-    run.each(&controllers, |host| {
-        // A network file system may cache that a file does not exist.
-        run.wait(&store_step(host, service, store).patience_s(70), || {
-            let message = format!("{store} is not the directory that {first} has");
-            insist(run.holds(host, &is_seen)?, message, "")
-        })
+    store_step(run.lead(), service, store).choose(move || {
+        let first = run
+            .first_where(&run.controllers(), &is_seen)?
+            .unwrap_or(run.lead());
+        let claim = run.ensure_that(
+            &store_step(first, service, store),
+            &is_seen,
+            &format!("give {store} to the user `{name}`"),
+            &sh!(claim_store, name, store, file),
+        );
+        let wait = move |host: &str| {
+            // A network file system may cache that a file does not exist.
+            run.wait(&store_step(host, service, store).patience_s(70), || {
+                let message = format!("{store} is not the directory that {first} has");
+                require(run.succeeds(host, &is_seen)?, message)
+            })
+        };
+        Ok(in_turn([
+            claim,
+            follow_up(|| run.each(&run.controllers(), wait).map(drop)),
+        ]))
     })
-    .map(drop)
 }
 
 /// Lines of the site file as commands of the service's user.
@@ -84,7 +92,7 @@ pub fn upgrade_tables(
 pub fn inspect_tables(run: &Run<'_>, lead: &str, service: &OpenStack<'_>) -> Result<()> {
     if service.settings.awaits_import {
         let is_new = configuration::recorded(run, service.name)?.is_empty();
-        return insist(
+        return refuse_unless(
             is_new,
             format!(
                 "--before-import would stop {}, which this site already runs",
@@ -93,26 +101,26 @@ pub fn inspect_tables(run: &Run<'_>, lead: &str, service: &OpenStack<'_>) -> Res
             "use it on new hosts",
         );
     }
-    // A problem without advice is a database that does not run yet.
+    // Any other error is a database that does not run yet.
     match (service.settings.run && !run.seen.members.is_empty())
         .then(|| existing::examine(run, lead, service))
     {
-        Some(Err(problem)) if !problem.help.is_empty() => Err(problem),
+        Some(Err(error)) if error.kind != ErrorKind::Failed => Err(error),
         _ => Ok(()),
     }
 }
 
-pub fn set_up(run: &Run<'_>, lead: &str, service: &OpenStack<'_>) -> Result<()> {
-    let name = service.name;
+pub fn set_up<'a>(run: &'a Run<'a>, service: &'a OpenStack<'a>) -> Steps<'a> {
+    let (lead, name) = (run.lead(), service.name);
     let script = service.component.map(|it| it.setup(run.site));
     let script = (script.unwrap_or_default()).then(commands(service, &service.settings.setup));
     if script == Script::default() {
-        return Ok(());
+        return Steps::default();
     }
-    let tables = existing::done_mark(name);
+    let tables = move || existing::done_mark(name);
     // Every controller has the mark, so that it outlasts the replacement of one.
-    let marks = || run.each(&run.controllers(), |host| run.is_marked(host, &tables));
-    let check = || {
+    let marks = move || run.each(&run.controllers(), |host| run.is_marked(host, &tables()));
+    let check = move || {
         let marks = marks()?;
         if marks.contains(&true) {
             return Ok(Change::unless(
@@ -126,34 +134,34 @@ pub fn set_up(run: &Run<'_>, lead: &str, service: &OpenStack<'_>) -> Result<()> 
             }),
         ))
     };
-    run.ensure(&Step::new(lead, format!("{name} tables")), check, || {
-        if !marks()?.contains(&true) {
-            if let Some(adoption) = existing::examine(run, lead, service)? {
-                adoption.apply(run, lead, name)?;
+    Step::new(lead, format!("{name} tables"))
+        .usually("create them")
+        .ensure(check, move || {
+            if !marks()?.contains(&true) {
+                if let Some(adoption) = existing::examine(run, lead, service)? {
+                    adoption.apply(run, lead, name)?;
+                }
+                run.execute(
+                    lead,
+                    &mark(&existing::begun_mark(name))
+                        .then(script)
+                        .then(mark(&tables())),
+                )?;
             }
-            run.execute(
-                lead,
-                &mark(&existing::begun_mark(name))
-                    .then(script)
-                    .then(mark(&tables)),
-            )?;
-        }
-        run.execute_on(&run.controllers(), &mark(&tables))
-    })
+            run.execute_on(&run.controllers(), &mark(&tables()))
+        })
 }
 
-pub fn start(run: &Run<'_>, lead: &str, service: &OpenStack<'_>) -> Result<()> {
-    let name = service.name;
-    if !service.has_early_tables() {
-        set_up(run, lead, service)?;
-    }
-    // Before the start: a daemon exits if Keystone rejects its user.
-    if service.keystone_user() == Some(name) {
-        let _alone = (!run.is_plan).then(|| run.alone());
-        keystone::register(run, lead, name)?;
-    }
-    let text = service.resources(run.site, run.secrets);
-    configuration::apply(run, lead, &Part::new(name, text))
+pub fn start<'a>(run: &'a Run<'a>, service: &'a OpenStack<'a>) -> Steps<'a> {
+    let (name, text) = (service.name, service.resources(run.site, run.secrets));
+    in_turn([
+        set_up(run, service).only_if(!service.has_early_tables()),
+        // Before the start: a daemon exits if Keystone rejects its user.
+        keystone::register(run, name)
+            .alone()
+            .only_if(service.keystone_user() == Some(name)),
+        configuration::apply(run, Part::new(name, text)),
+    ])
 }
 
 pub fn wait_for_units(run: &Run<'_>, lead: &str, service: &OpenStack<'_>) -> Result<()> {
@@ -173,32 +181,31 @@ pub fn wait_for_units(run: &Run<'_>, lead: &str, service: &OpenStack<'_>) -> Res
 fn restart_in_turn(run: &Run<'_>, lead: &str, service: &OpenStack<'_>) -> Result<()> {
     service.own_units().into_iter().try_for_each(|unit| {
         let own = Unit::systemd(unit);
-        own.in_turn(run, "restart", |host| {
+        run.perform(own.in_turn(run, "restart", |host| {
             if !service.settings.is_single(unit) {
                 guard::wait_until_spare(run, lead, &[unit.to_owned()], host)?;
             }
-            service.restart(run, lead, &own, host)
-        })
+            services::restart(run, lead, service, &own, host)
+        }))
     })
 }
 
 /// Changes the catalog to TLS once all services have the CA. Those that call others remember the endpoints, so they restart again.
-pub fn move_endpoints(run: &Run<'_>, lead: &str) -> Result<()> {
-    if !run.site.tls().is_offered() {
-        return Ok(());
-    }
+pub fn move_endpoints<'a>(run: &'a Run<'a>) -> Steps<'a> {
     let mut callers = super::all(run.site);
-    callers.retain(|it| it.keystone_user() == Some(it.name));
+    callers.retain(|service| service.keystone_user() == Some(service.name));
     let units = callers.iter().flat_map(OpenStack::own_units);
     let requests = Script::from_iter(units.map(|unit| Unit::systemd(unit).request()));
-    keystone::move_endpoints(run, lead, &requests)?;
-    // Restarts that wait for a host are still marked.
-    match run.is_plan || run.serving(run.controllers()).len() < 2 {
-        true => Ok(()),
-        false => callers
+    let restart = follow_up(move || {
+        callers
             .iter()
-            .try_for_each(|it| restart_in_turn(run, lead, it)),
-    }
+            .try_for_each(|caller| restart_in_turn(run, run.lead(), caller))
+    });
+    in_turn([
+        keystone::move_endpoints(run, requests).unlisted_if(run.is_new_site()),
+        // Restarts that wait for a host are still marked.
+        restart.only_if(run.serving(run.controllers()).len() >= 2),
+    ])
 }
 
 /// Waits until a unit works on a host, or on any controller if it runs on one at a time.

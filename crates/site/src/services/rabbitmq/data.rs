@@ -6,11 +6,12 @@
 use quorate_probe::settings::DATA_LINKS;
 
 use super::members::{REPLICATED, node};
-use super::steps::{PREPARED, step};
-use super::{DATA_DIRECTORY, HOME, SCRIPTS, UNIT, unit};
+use super::steps::step;
+use super::{DATA_DIRECTORY, HOME, SCRIPTS, unit};
 use crate::Result;
+use crate::common::rabbitmq::{PREPARED, UNIT};
 use crate::host::{Script, cmd, sh};
-use crate::steps::{Change, Run, mark};
+use crate::steps::{Change, Run, Steps, mark, on_each};
 
 pub fn link() -> String {
     format!("{DATA_LINKS}/{UNIT}")
@@ -18,7 +19,7 @@ pub fn link() -> String {
 
 /// Whether the host's data directory was set up for this site, and has not been lost since.
 pub fn is_prepared(run: &Run<'_>, host: &str) -> Result<bool> {
-    Ok(run.is_marked(host, PREPARED)? && !run.holds(host, &sh!(is_broken_link, link()))?)
+    Ok(run.is_marked(host, PREPARED)? && !run.succeeds(host, &sh!(is_broken_link, link()))?)
 }
 
 /// A broker can keep running on deleted files.
@@ -27,28 +28,27 @@ pub fn stop_if_lost() -> Script {
 }
 
 /// A broker joins the others only with an empty data directory.
-pub fn prepare(run: &Run<'_>) -> Result<()> {
-    let brokers = run.brokers();
-    let prepare = |host: &str| {
+pub fn prepare<'a>(run: &'a Run<'a>) -> Steps<'a> {
+    on_each(run.brokers(), |host| {
         let has_data = cmd!["has_content", DATA_DIRECTORY];
-        let check = || {
+        let check = move || {
             let is_forgotten = run
                 .seen
                 .replicas
                 .get(UNIT)
                 .is_some_and(|it| it.voters.len() > 1 && !it.voters.contains(host))
                 && !run.site.rabbitmq.is_mirrored()
-                && run.holds(host, &has_data)?
-                && !run.holds(host, &unit().is_running)?;
+                && run.succeeds(host, &has_data)?
+                && !run.succeeds(host, &unit().is_running)?;
             if is_prepared(run, host)? && !is_forgotten {
                 return Ok(None);
             }
-            let question = run.holds(host, &has_data)?.then(|| {
+            let question = run.succeeds(host, &has_data)?.then(|| {
                 format!("{DATA_DIRECTORY} contains the data of a broker that is not a member; it will be moved to {DATA_DIRECTORY}.before-quorate.*")
             });
             Ok(Some(Change::to("prepare an empty broker").asking(question)))
         };
-        run.ensure(&step(host, "broker files"), check, || {
+        step(host, "broker files").ensure(check, move || {
             let owner = ["-o", "rabbitmq", "-g", "rabbitmq", "-m", "750"];
             let script = stop_if_lost()
                 .then(cmd!["set_aside", DATA_DIRECTORY])
@@ -57,16 +57,12 @@ pub fn prepare(run: &Run<'_>) -> Result<()> {
                 .then(mark(PREPARED));
             run.execute(host, &script)
         })
-    };
-    run.each(&brokers, prepare).map(drop)
+    })
 }
 
 /// Creates the links, once the brokers have joined. The agent for mirrored queues empties its brokers on purpose.
-pub fn protect(run: &Run<'_>) -> Result<()> {
-    if run.site.rabbitmq.is_mirrored() {
-        return Ok(());
-    }
-    run.each(&run.serving(run.brokers()), |host| {
+pub fn protect<'a>(run: &'a Run<'a>) -> Steps<'a> {
+    on_each(run.serving(run.brokers()), |host| {
         run.ensure_that(
             &step(host, "broker data"),
             &cmd!["test", "-L", link()],
@@ -74,5 +70,5 @@ pub fn protect(run: &Run<'_>) -> Result<()> {
             &sh!(link_broker_data, link(), DATA_DIRECTORY, node(host)),
         )
     })
-    .map(drop)
+    .only_if(!run.site.rabbitmq.is_mirrored())
 }

@@ -1,13 +1,16 @@
 //! The brokers' own list of members, and the replicas of their queues.
 
-use super::steps::{prefix, step, tool};
-use super::{DATA_DIRECTORY, SCRIPTS, UNIT, data, port, short_name, unit};
+use quorate_model::services::replicas::QUEUES_CAN_SPARE_BROKER;
+
+use super::steps::{step, tool};
+use super::{DATA_DIRECTORY, SCRIPTS, data, unit};
+use crate::common::rabbitmq::{UNIT, port, prefix, short_name};
 use crate::file::in_url;
 use crate::host::{Script, sh};
 use crate::plan::record::digest;
 use crate::plan::{Names, Observed};
-use crate::steps::{Change, Run, items, require, strings};
-use crate::{Problem, Result};
+use crate::steps::{Change, Run, Steps, items, require, strings};
+use crate::{Error, Result};
 
 /// The mark of a broker that has got a replica of the queues that existed when the members last changed.
 pub const REPLICATED: &str = "broker.replicas";
@@ -103,7 +106,7 @@ pub fn forget(run: &Run<'_>, gone: &str) -> Result<()> {
             let answer = all
                 .iter()
                 .find_map(|it| Some((it, listed(run, it, "disk_nodes").ok()?)));
-            match answer.ok_or_else(|| Problem::failed("no broker answers", ""))? {
+            match answer.ok_or_else(|| Error::failed("no broker answers"))? {
                 (host, members) if members.contains(&node(gone)) => {
                     run.execute(host, &sh!(forget_broker, prefix(run), node(gone)).quietly())
                 }
@@ -135,9 +138,6 @@ pub fn wait_for_all(run: &Run<'_>) -> Result<()> {
             run.execute(host, &listens(run, host))
         })
     })?;
-    if run.is_plan {
-        return Ok(());
-    }
     let first = survivors(run, &run.seen)
         .first()
         .copied()
@@ -162,23 +162,17 @@ pub fn wait_until_spare(run: &Run<'_>, host: &str) -> Result<()> {
     let lead = &run.seen.lead;
     let is_listed = run.site.hosts.contains_key(host);
     let runs = if is_listed {
-        run.holds(host, &unit().is_running)?
+        run.succeeds(host, &unit().is_running)?
     } else {
         listed(run, lead, "running_nodes")?.contains(&node(host))
     };
-    if !runs || is_listed && !run.holds(host, &listens(run, host))? {
+    if !runs || is_listed && !run.succeeds(host, &listens(run, host))? {
         return Ok(());
     }
     let from = if is_listed { host } else { lead };
     let check = tool(
         run,
-        &[
-            "rabbitmq-queues",
-            "-q",
-            "-n",
-            &node(host),
-            "check_if_node_is_quorum_critical",
-        ],
+        &[&QUEUES_CAN_SPARE_BROKER[..], &["-n", &node(host)]].concat(),
     )
     .quietly();
     run.wait(&step(from, "queues' majority").patience_s(180), || {
@@ -210,17 +204,14 @@ fn queues(run: &Run<'_>, lead: &str) -> Vec<Names> {
 }
 
 /// A quorum queue does not extend itself to a new broker.
-pub fn replicate_queues(run: &Run<'_>, lead: &str) -> Result<()> {
-    let (brokers, version) = (
-        run.serving(run.brokers()),
-        digest(&run.site.brokers().join(" ")),
-    );
-    let is_new_site = run.seen.members.is_empty();
-    let outdated = || -> Result<Vec<&str>> {
+pub fn replicate_queues<'a>(run: &'a Run<'a>) -> Steps<'a> {
+    let (lead, version) = (run.lead(), move || digest(&run.site.brokers().join(" ")));
+    let outdated = move || -> Result<Vec<&str>> {
+        let (brokers, version) = (run.serving(run.brokers()), version());
         let marks = run.each(&brokers, |host| {
             run.is_marked(host, &format!("{REPLICATED}.{version}"))
         })?;
-        let all = if is_new_site || !marks.contains(&true) {
+        let all = if run.is_new_site() || !marks.contains(&true) {
             Vec::new()
         } else {
             queues(run, lead)
@@ -236,7 +227,7 @@ pub fn replicate_queues(run: &Run<'_>, lead: &str) -> Result<()> {
             .map(|it| *it.0)
             .collect())
     };
-    let grow = |hosts: &[&str]| {
+    let grow = move |hosts: &[&str]| {
         run.wait(&step(lead, "new replicas").patience_s(120), || {
             run.execute(
                 lead,
@@ -257,23 +248,25 @@ pub fn replicate_queues(run: &Run<'_>, lead: &str) -> Result<()> {
             )
         })
     };
-    run.ensure(
-        &step(lead, "queue replicas"),
-        || {
+    step(lead, "queue replicas").ensure(
+        move || {
             Ok(Change::unless(
                 outdated()?.is_empty(),
                 "place them on all brokers",
             ))
         },
-        || {
+        move || {
             let has_queues = run
-                .first_where(&brokers, &sh!(has_quorum_queues, DATA_DIRECTORY))?
+                .first_where(
+                    &run.serving(run.brokers()),
+                    &sh!(has_quorum_queues, DATA_DIRECTORY),
+                )?
                 .is_some();
             let hosts = outdated()?;
             if has_queues {
                 grow(&hosts)?;
             }
-            run.execute_on(&hosts, &sh!(mark_replicas, REPLICATED, version))
+            run.execute_on(&hosts, &sh!(mark_replicas, REPLICATED, version()))
         },
     )
 }

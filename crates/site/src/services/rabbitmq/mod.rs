@@ -9,28 +9,31 @@ use std::net::IpAddr;
 
 use quorate_probe::settings as probes;
 
-use super::connections::drain_before_stop;
-use super::security::{self, Certificate};
-use super::watch;
-use super::{Balancing, Endpoint, Reach, Service};
+use super::{Balancing, Endpoint, Event, Reach, Service};
+use crate::Result;
+use crate::common::connections::drain_before_stop;
+use crate::common::rabbitmq::{
+    PASSWORD_SECRET, PLAIN_PORT, TLS_PORT, UNIT, listeners, port, short_name,
+};
+use crate::common::security::{self, Certificate};
+use crate::common::watch;
 pub use crate::file::tables::rabbitmq::{Queues, Settings};
 use crate::file::{Role, Site, Source, in_url};
 use crate::host::{cmd, sh};
-use crate::plan::{Observed, Replication};
+use crate::plan::{Observed, Phase, Replication};
 use crate::secrets::Secrets;
-use crate::steps::Run;
 use crate::steps::files::File;
 use crate::steps::restart::Unit;
+use crate::steps::{Run, Steps, follow_up, in_turn};
 use crate::template::template;
-use crate::{Result, quote};
 
 pub use members::{force_boot, forget};
-pub use steps::{PREPARED, import};
 
-const SCRIPTS: &str = include_str!("scripts.sh");
+const SCRIPTS: &str = concat!(
+    include_str!("../../common/rabbitmq.sh"),
+    include_str!("scripts.sh")
+);
 
-/// The name of the resource and of the unit.
-pub const UNIT: &str = "rabbitmq-server";
 /// Its name in `status`.
 const SERVICE: &str = "messages";
 const HOME: &str = "/var/lib/rabbitmq";
@@ -38,10 +41,7 @@ const DATA_DIRECTORY: &str = "/var/lib/rabbitmq/mnesia";
 const COOKIE_FILE: &str = "/var/lib/rabbitmq/.erlang.cookie";
 
 pub const COOKIE_SECRET: &str = "rabbitmq.cookie";
-pub const PASSWORD_SECRET: &str = "rabbitmq.password";
 
-const PLAIN_PORT: u16 = 5672;
-const TLS_PORT: u16 = 5671;
 const LINK_PORT: u16 = 25672;
 const BETWEEN_BROKERS: [Endpoint; 2] = [
     Endpoint::new(4369, "Erlang's port mapper", Reach::Hosts),
@@ -333,12 +333,27 @@ impl Service for Rabbitmq {
         steps::inspect_cookies(run)
     }
 
-    fn prepare(&self, run: &Run<'_>, _: &str) -> Result<()> {
-        data::prepare(run)
+    fn steps<'a>(&'a self, run: &'a Run<'a>, phase: Phase) -> Steps<'a> {
+        match phase {
+            Phase::Prepare => data::prepare(run),
+            Phase::Joined => steps::move_links_to_tls(run).only_if(run.site.tls().is_offered()),
+            Phase::Settle => in_turn([
+                follow_up(|| members::wait_for_all(run)),
+                data::protect(run),
+                members::replicate_queues(run),
+            ]),
+            Phase::Start => steps::definitions(run),
+            Phase::Complete => follow_up(|| steps::wait_for_address(run)),
+            _ => Steps::default(),
+        }
     }
 
-    fn joined(&self, run: &Run<'_>, lead: &str) -> Result<()> {
-        steps::move_links_to_tls(run, lead)
+    fn on(&self, run: &Run<'_>, _: &str, host: &str, event: Event<'_>) -> Result<()> {
+        match event {
+            Event::Stopping => members::wait_until_spare(run, host),
+            Event::Restarted(_) | Event::Returned => members::wait_for_all(run),
+            Event::Restarting(_) | Event::Updated => Ok(()),
+        }
     }
 
     fn restarts(&self) -> Vec<(Unit, Replication)> {
@@ -348,75 +363,6 @@ impl Service for Rabbitmq {
     fn observe(&self, run: &Run<'_>, seen: &mut Observed) -> Result<()> {
         members::observe(run, seen)
     }
-
-    fn settle(&self, run: &Run<'_>, lead: &str) -> Result<()> {
-        members::wait_for_all(run)?;
-        data::protect(run)?;
-        members::replicate_queues(run, lead)
-    }
-
-    fn start(&self, run: &Run<'_>, lead: &str) -> Result<()> {
-        steps::definitions(run, lead)
-    }
-
-    fn before_stop(&self, run: &Run<'_>, host: &str) -> Result<()> {
-        members::wait_until_spare(run, host)
-    }
-
-    fn restart(&self, run: &Run<'_>, lead: &str, unit: &Unit, host: &str) -> Result<()> {
-        unit.restart_on(run, lead, host)?;
-        members::wait_for_all(run)
-    }
-
-    fn complete(&self, run: &Run<'_>, _: &str) -> Result<()> {
-        steps::wait_for_address(run)
-    }
-
-    fn returned(&self, run: &Run<'_>, _: &str, _: &str) -> Result<()> {
-        members::wait_for_all(run)
-    }
-}
-
-/// The host's part of its broker's name. Erlang's short names cannot contain a dot.
-pub fn short_name(host: &str) -> &str {
-    host.split('.').next().unwrap_or(host)
-}
-
-/// Whether reply and fanout queues are quorum queues.
-pub fn replicates_replies(site: &Site) -> bool {
-    site.distribution().can_replicate_replies && !site.rabbitmq.is_mirrored()
-}
-
-/// The ports for clients, each with the name of HAProxy's section. The site's own services use the first.
-fn listeners(site: &Site) -> Vec<(u16, &'static str)> {
-    let tls = site
-        .tls()
-        .is_offered()
-        .then_some((TLS_PORT, "rabbitmq-tls"));
-    let plain = (!site.tls().is_required()).then_some((PLAIN_PORT, "rabbitmq"));
-    Vec::from_iter(tls.into_iter().chain(plain))
-}
-
-/// The port at which the site's own services connect.
-pub fn port(site: &Site) -> u16 {
-    listeners(site)[0].0
-}
-
-/// The brokers' URL for oslo.messaging.
-pub fn url(site: &Site, secrets: &Secrets) -> String {
-    let Settings { user, vhost, .. } = &site.rabbitmq;
-    let [user, password, vhost] = [user, secrets.get(PASSWORD_SECRET), vhost].map(quote::url);
-    format!(
-        "rabbit://{user}:{password}@{}:{}/{vhost}",
-        in_url(site.virtual_address()),
-        port(site)
-    )
-}
-
-/// The settings of oslo.messaging. All clients must declare queues and exchanges alike.
-pub fn client_settings(site: &Site, secrets: &Secrets) -> String {
-    let trusted = site.tls().is_offered().then_some(security::TRUSTED_FILE);
-    template!(Oslo, "client.conf", {"url": url(site, secrets), "trusted": trusted, "replicates_replies": replicates_replies(site), "is_mirrored": site.rabbitmq.is_mirrored()})
 }
 
 fn unit() -> Unit {

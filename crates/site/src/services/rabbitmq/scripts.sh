@@ -1,16 +1,5 @@
 # shellcheck shell=dash
 
-# broker_tool PREFIX COMMAND...: PREFIX is empty for the distribution's RabbitMQ.
-broker_tool() {
-    local prefix="$1"
-    shift
-    # Erlang's idle schedulers would otherwise spin.
-    export ERL_FLAGS='+sbwt none +sbwtdcpu none +sbwtdio none'
-    # If root runs them, Debian's tools pass their arguments through a shell.
-    setpriv --reuid rabbitmq --regid rabbitmq --init-groups env HOME=/var/lib/rabbitmq PATH="${prefix:+$prefix/bin:$prefix/sbin:}$PATH" \
-        RABBITMQ_CONF_ENV_FILE=/etc/rabbitmq/rabbitmq-env.conf "$@"
-}
-
 # broker_listens ADDRESS:PORT: HAProxy has the same port at the virtual address.
 broker_listens() {
     ss -Hltn "src $1" | grep -q . || { echo 'the broker is not running'; return 1; }
@@ -33,15 +22,6 @@ cookie_in_use() {
 forget_broker() {
     broker_tool "$1" rabbitmq-queues -q shrink "$2"
     broker_tool "$1" rabbitmqctl -q forget_cluster_node "$2"
-}
-
-# import_definitions PREFIX JSON
-import_definitions() {
-    definitions=$(mktemp /run/quorate-XXXXXX.json)
-    trap 'rm -f "$definitions"' EXIT
-    printf %s "$2" >"$definitions"
-    chown rabbitmq "$definitions"
-    quietly broker_tool "$1" rabbitmqctl -q import_definitions "$definitions"
 }
 
 # mark_replicas NAME VERSION: the mark replaces its other versions.

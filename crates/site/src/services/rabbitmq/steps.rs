@@ -1,23 +1,23 @@
 //! RabbitMQ: data directories, membership, and its vhost, user and permissions.
 
+use std::sync::{Arc, Mutex};
+
 use data_encoding::BASE64;
 use quorate_probe::ACCOUNT;
 use ring::digest::{SHA256, digest};
 use serde_json::{Value, json};
 
-use super::{
-    BETWEEN_BROKERS, COOKIE_FILE, COOKIE_SECRET, PASSWORD_SECRET, SCRIPTS, UNIT, listeners,
-    replicates_replies, short_name, unit,
-};
+use super::{BETWEEN_BROKERS, COOKIE_FILE, COOKIE_SECRET, SCRIPTS, unit};
 use crate::Result;
+use crate::common::rabbitmq::{
+    PASSWORD_SECRET, PREPARED, UNIT, import, listeners, prefix, replicates_replies, short_name,
+};
+use crate::common::{haproxy, watch};
 use crate::file::in_url;
-use crate::host::{Script, cmd, sh};
+use crate::host::{Script, cmd, locked, sh};
 use crate::secrets::random;
-use crate::services::{Endpoint, haproxy, watch};
-use crate::steps::{Change, Run, Step, insist, items};
-
-/// The mark of a host whose broker data belongs to this site.
-pub const PREPARED: &str = "broker";
+use crate::services::Endpoint;
+use crate::steps::{Change, Run, Step, Steps, items, refuse_unless};
 
 pub fn step<'a>(host: &'a str, name: &str) -> Step<'a> {
     let log = format!("/var/log/rabbitmq/rabbit@{}.log", short_name(host));
@@ -26,11 +26,6 @@ pub fn step<'a>(host: &'a str, name: &str) -> Step<'a> {
         .log(cmd!["tail", "-n", "15", log])
         .journal(&[UNIT])
         .hint(format!("check that {ports}"))
-}
-
-/// The prefix of RabbitMQ's installation, or nothing for the distribution's.
-pub fn prefix<'a>(run: &Run<'a>) -> &'a str {
-    run.site.rabbitmq.installed_in.as_deref().unwrap_or("")
 }
 
 /// Runs one of RabbitMQ's tools.
@@ -45,38 +40,36 @@ pub fn inspect_cookies(run: &Run<'_>) -> Result<()> {
     }
     let compare = |host: &str| {
         let cookie = run.sh(host, &sh!(cookie_in_use, PREPARED, COOKIE_FILE))?;
-        insist(
+        refuse_unless(
             ["", run.secrets.get(COOKIE_SECRET)].contains(&cookie.trim_end()),
             "RabbitMQ's cookie differs from the secret, and cannot be rotated with mirrored queues",
             &format!("copy {COOKIE_FILE} into the secrets file as `{COOKIE_SECRET}`"),
         )
     };
-    let inspect = |host: &str| {
-        compare(host).map_err(|problem| run.explain(&Step::new(host, "inspect"), problem))
-    };
+    let inspect =
+        |host: &str| compare(host).map_err(|error| run.explain(&Step::new(host, "inspect"), error));
     run.each(&run.brokers(), inspect).map(drop)
 }
 
 /// A broker speaks either TLS or clear text to the others, so all must change at once. `security` has asked the operator.
-pub fn move_links_to_tls(run: &Run<'_>, lead: &str) -> Result<()> {
-    if !run.site.tls().is_offered() {
-        return Ok(());
-    }
-    let brokers = run.brokers();
+pub fn move_links_to_tls<'a>(run: &'a Run<'a>) -> Steps<'a> {
+    let lead = run.lead();
     let check = || {
-        let plain = run.first_where(&brokers, &sh!(runs_without_tls))?;
+        let plain = run.first_where(&run.brokers(), &sh!(runs_without_tls))?;
         Ok(Change::unless(
             plain.is_none(),
             "restart all brokers together",
         ))
     };
-    run.ensure(&step(lead, "broker links").patience_s(600), check, || {
-        run.execute(
-            lead,
-            &cmd!["quorate", "--yes", "restart", format!("cl-{UNIT}")],
-        )?;
-        run.execute_on(&brokers, &cmd!["unmark", unit().mark()])
-    })
+    step(lead, "broker links")
+        .patience_s(600)
+        .ensure(check, || {
+            run.execute(
+                lead,
+                &cmd!["quorate", "--yes", "restart", format!("cl-{UNIT}")],
+            )?;
+            run.execute_on(&run.brokers(), &cmd!["unmark", unit().mark()])
+        })
 }
 
 /// Waits until every controller reaches the brokers at the virtual address, before the services are told to.
@@ -180,48 +173,37 @@ fn missing_definitions(run: &Run<'_>, present: &Value) -> (Vec<&'static str>, Va
     (names, document)
 }
 
-pub fn definitions(run: &Run<'_>, lead: &str) -> Result<()> {
-    let export = tool(
-        run,
-        &[
-            "rabbitmqctl",
-            "-q",
-            "export_definitions",
-            "-",
-            "--format",
-            "json",
-        ],
-    );
-    let missing = || {
-        let is_new = run.is_plan && run.seen.members.is_empty();
-        Ok(missing_definitions(
+pub fn definitions<'a>(run: &'a Run<'a>) -> Steps<'a> {
+    let (lead, export) = (
+        run.lead(),
+        tool(
             run,
-            &if is_new {
-                Value::Null
-            } else {
-                run.json(lead, &export)?
-            },
-        ))
-    };
+            &[
+                "rabbitmqctl",
+                "-q",
+                "export_definitions",
+                "-",
+                "--format",
+                "json",
+            ],
+        ),
+    );
+    let change =
+        |names: Vec<&str>| Change::unless(names.is_empty(), &format!("set {}", names.join(", ")));
+    let (all, _) = missing_definitions(run, &Value::Null);
     // Each export starts Erlang, so the change uses what the check has found.
-    let found = std::cell::Cell::new(Value::Null);
-    run.ensure(
-        &step(lead, "broker definitions"),
-        || {
-            let (names, document) = missing()?;
-            found.set(document);
-            Ok(Change::unless(
-                names.is_empty(),
-                &format!("set {}", names.join(", ")),
-            ))
-        },
-        || import(run, lead, &found.take().to_string()),
-    )
-}
-
-/// Adds the definitions in a JSON document.
-pub fn import(run: &Run<'_>, host: &str, document: &str) -> Result<()> {
-    run.execute(host, &sh!(import_definitions, prefix(run), document))
+    let found = Arc::new(Mutex::new(Value::Null));
+    let to_import = found.clone();
+    step(lead, "broker definitions")
+        .foreseen(change(all).filter(|_| run.is_new_site()))
+        .ensure(
+            move || {
+                let (names, document) = missing_definitions(run, &run.json(lead, &export)?);
+                *locked(&found) = document;
+                Ok(change(names))
+            },
+            move || import(run, lead, &locked(&to_import).to_string()),
+        )
 }
 
 #[cfg(test)]

@@ -6,11 +6,12 @@
 
 use super::Settings;
 use crate::Result;
+use crate::common::security::{exceptions, exceptions_path};
+use crate::common::{haproxy, mariadb};
 use crate::file::{Kind, Network, Role, Site, Source};
 use crate::host::cmd;
-use crate::services::{haproxy, mariadb};
 use crate::steps::files::{self, File};
-use crate::steps::{Change, Run, Step, insist};
+use crate::steps::{Change, Run, Step, Steps, follow_up, in_turn, on_each, refuse_unless};
 
 const OPTION: &str = "require_secure_transport";
 const ACCOUNTS: &str = "accounts_without_tls";
@@ -18,27 +19,13 @@ const NETWORKS: &str = "networks_without_tls";
 /// HAProxy reads 64 words of a line.
 const ACCOUNTS_MAX: usize = 50;
 
-/// The site's settings, if they have exceptions.
-pub fn of(site: &Site) -> Option<&Settings> {
-    site.security
-        .as_ref()
-        .filter(|settings| settings.has_exceptions())
-}
-
-/// The servers read it after the site's own option file.
-pub fn option_path(site: &Site) -> String {
-    let own = mariadb::installation(site).own_option_file;
-    let directory = own.rsplit_once('/').map_or("", |(directory, _)| directory);
-    format!("{directory}/76-quorate-tls.cnf")
-}
-
 /// The file with which a host's server leaves the check to HAProxy.
 pub fn option_file(site: &Site, host: &str) -> Option<File> {
     let text = format!(
         "# HAProxy requires TLS instead, because the site has exceptions.\n[mysqld]\n{OPTION} = OFF\n"
     );
-    let is_needed = of(site).is_some() && site.hosts[host].role == Role::Controller;
-    is_needed.then(|| File::new(option_path(site), &text))
+    let is_needed = exceptions(site).is_some() && site.hosts[host].role == Role::Controller;
+    is_needed.then(|| File::new(exceptions_path(site), &text))
 }
 
 pub fn validate(settings: &Settings, site: &Site, source: &Source<'_>) -> Result<()> {
@@ -110,7 +97,7 @@ pub fn validate(settings: &Settings, site: &Site, source: &Source<'_>) -> Result
 
 /// One line for each exception, for `quorate check`.
 pub fn warnings(site: &Site) -> Vec<String> {
-    let Some(settings) = of(site) else {
+    let Some(settings) = exceptions(site) else {
         return Vec::new();
     };
     let declared = mariadb::access::declared(site);
@@ -136,12 +123,12 @@ fn stated_option(site: &Site) -> Option<String> {
 }
 
 fn has_option_file(run: &Run<'_>, host: &str) -> Result<bool> {
-    run.holds(host, &cmd!["test", "-e", option_path(run.site)])
+    run.succeeds(host, &cmd!["test", "-e", exceptions_path(run.site)])
 }
 
 /// Whether a host's server refuses clear text. `None` if it does not run.
 fn running_value(run: &Run<'_>, host: &str) -> Result<Option<bool>> {
-    if !run.holds(host, &mariadb::is_running())? {
+    if !run.succeeds(host, &mariadb::is_running())? {
         return Ok(None);
     }
     let value = mariadb::sql(run, host, &format!("SHOW GLOBAL VARIABLES LIKE '{OPTION}'"))?;
@@ -168,8 +155,8 @@ pub fn inspect(run: &Run<'_>) -> Result<()> {
         return Ok(());
     };
     let has_files = run.each(&run.controllers(), |host| has_option_file(run, host))?;
-    insist(
-        !has_files.contains(&of(run.site).is_none()),
+    refuse_unless(
+        !has_files.contains(&exceptions(run.site).is_none()),
         format!("{absent} is down, and a change of the exceptions from TLS needs all servers"),
         "start it; if it will not return, replace it in the site file",
     )
@@ -179,54 +166,51 @@ pub fn inspect(run: &Run<'_>) -> Result<()> {
 const WITHDRAWING: &str = "tls.withdrawing";
 
 /// If the site has no exceptions, makes the servers refuse clear text themselves. HAProxy's files have not changed yet.
-pub fn withdraw(run: &Run<'_>) -> Result<()> {
-    if of(run.site).is_some() {
-        return Ok(());
-    }
+pub fn withdraw<'a>(run: &'a Run<'a>) -> Steps<'a> {
     let is_off = |value: String| ["off", "false", "0"].contains(&value.to_lowercase().as_str());
     let refuses = run.site.tls().is_required() && !stated_option(run.site).is_some_and(is_off);
-    let withdraw_on = |host: &str| {
-        let is_needed = || Ok(has_option_file(run, host)? || run.is_marked(host, WITHDRAWING)?);
-        if !is_needed()? {
-            return Ok(());
-        }
+    let withdraw_on = |host| {
         let step = Step::new(host, "exceptions from TLS").patience_s(180);
-        let check = || Ok(Change::unless(!is_needed()?, "end them"));
-        run.ensure(&step, check, || {
-            let remove = files::remove(&option_path(run.site));
+        let check = move || {
+            let is_needed = has_option_file(run, host)? || run.is_marked(host, WITHDRAWING)?;
+            Ok(Change::unless(!is_needed, "end them"))
+        };
+        step.clone().ensure(check, move || {
+            let remove = files::remove(&exceptions_path(run.site));
             run.execute(host, &cmd!["mark", WITHDRAWING].then(remove))?;
             set_running_value(run, &step, refuses)?;
             run.execute(host, &cmd!["unmark", WITHDRAWING])
         })
     };
-    run.each(&run.controllers(), withdraw_on).map(drop)
+    on_each(run.controllers(), withdraw_on).only_if(exceptions(run.site).is_none())
 }
 
 /// If the site has exceptions, makes the servers leave the check to HAProxy, which has been reloaded.
-pub fn grant(run: &Run<'_>) -> Result<()> {
-    let controllers = run.controllers();
-    let Some(first) = of(run.site).and(controllers.first()) else {
-        return Ok(());
-    };
-    let step = Step::new(first, "TLS required by HAProxy").journal(&[haproxy::UNIT]);
-    run.wait(&step, || haproxy::checks_tls(run))?;
-    if !run.is_plan {
+pub fn grant<'a>(run: &'a Run<'a>) -> Steps<'a> {
+    let has_filter = follow_up(|| {
+        let step = Step::new(run.lead(), "TLS required by HAProxy").journal(&[haproxy::UNIT]);
+        run.wait(&step, || haproxy::checks_tls(run))?;
         // No later failure may bring settings without the filter back.
         run.execute_on(
-            &controllers,
+            &run.controllers(),
             &files::forget_previous_of(haproxy::SETTINGS_FILE),
-        )?;
-    }
-    let grant_on = |host: &str| {
+        )
+    });
+    let grant_on = |host| {
         let step = Step::new(host, "exceptions from TLS").patience_s(180);
-        files::write(run, &step, option_file(run.site, host).as_slice())?;
-        let check = || {
+        let write = files::write(run, &step, Vec::from_iter(option_file(run.site, host)));
+        let check = move || {
             let refuses = running_value(run, host)? == Some(true);
             Ok(Change::unless(!refuses, "let HAProxy decide who needs TLS"))
         };
-        run.ensure(&step, check, || set_running_value(run, &step, false))
+        in_turn([
+            write,
+            step.clone()
+                .ensure(check, move || set_running_value(run, &step, false)),
+        ])
     };
-    run.each(&controllers, grant_on).map(drop)
+    in_turn([has_filter, on_each(run.controllers(), grant_on)])
+        .only_if(exceptions(run.site).is_some())
 }
 
 #[cfg(test)]
@@ -259,7 +243,9 @@ mod tests {
             .on("SHOW GLOBAL", "require_secure_transport\tOFF\n")
             .after("db1: unmark")
             .on("db1: holds is_marked tls.withdrawing", "");
-        withdraw(&hosts.run(&inputs(&database_example()))).unwrap();
+        let inputs = inputs(&database_example());
+        let run = hosts.run(&inputs);
+        run.perform(withdraw(&run)).unwrap();
         hosts.assert_order(&["require_secure_transport = true", "db1: unmark"]);
     }
 

@@ -4,6 +4,7 @@ use std::net::IpAddr;
 
 use serde::Serialize;
 
+use crate::common::security::{addresses, clients};
 use crate::file::Site;
 use crate::services::{self, Audience};
 use crate::template::template;
@@ -23,21 +24,6 @@ pub struct Port {
     pub from: String,
     /// Their addresses and networks, beside the host itself. `None` is anyone.
     pub sources: Option<Vec<String>>,
-}
-
-/// The hosts' addresses and the virtual one, followed by the clients' networks. `None` if the site names no networks.
-pub fn clients(site: &Site) -> Option<Vec<String>> {
-    let networks = site.security.as_ref()?.client_networks.as_ref()?;
-    let own = addresses(site, &site.all_hosts()).into_iter();
-    let own = own.chain([site.virtual_address().to_string()]);
-    Some(
-        own.chain(networks.iter().map(|it| it.base().to_string()))
-            .collect(),
-    )
-}
-
-fn addresses(site: &Site, hosts: &[&str]) -> Vec<String> {
-    Vec::from_iter(hosts.iter().map(|host| site.address_of(host).to_string()))
 }
 
 /// All ports of a site's services.

@@ -16,61 +16,30 @@ use quorate_credentials::token_keys::Schedule;
 use quorate_probe::settings as probes;
 
 pub use settings::{Settings, Tls};
-pub use steps::{first_round, inspect_removal, renew};
+pub use steps::{first_round, inspect_removal};
 
-use super::{Service, keystone, rabbitmq};
+use super::Service;
 use crate::Result;
+use crate::common::security::{
+    Certificate, ISSUER_FILE, PUBLIC_FILE, RELOAD_FILE, TRUSTED_FILE, certificate_file, renew,
+};
+use crate::common::{keystone, rabbitmq};
 use crate::file::{Role, Site, Source};
+use crate::plan::Phase;
 use crate::secrets::Secrets;
-use crate::steps::Run;
 use crate::steps::files::File;
 use crate::steps::restart::Unit;
+use crate::steps::{Run, Steps, follow_up, in_turn};
 use crate::template::template;
 
 /// The settings of `quorate renew`.
 pub const RENEWAL_FILE: &str = "/etc/quorate/renew.toml";
-/// The CAs that services and clients trust.
-pub const TRUSTED_FILE: &str = "/etc/ssl/quorate/ca.pem";
-/// The signing CA, with its key.
-pub const ISSUER_FILE: &str = "/etc/ssl/quorate/issuer.pem";
-/// The operator's certificate of the public APIs, with its key.
-pub const PUBLIC_FILE: &str = "/etc/ssl/quorate/public-api.pem";
-/// Its name among the secrets. It is read from the files that the site file names.
-pub const PUBLIC_SECRET: &str = "tls.public-api";
 /// Keystone's token keys are derived from it.
 const SEED_SECRET: &str = "keystone.token-keys";
 
-pub const RELOAD_FILE: &str = "/etc/quorate/reload-certificate";
 const RULES_FILE: &str = "/etc/quorate/firewall.nft";
 const FIREWALL_UNIT: &str = "quorate-firewall";
 const RENEWAL_UNIT: &str = "quorate-renew";
-
-/// The certificate that a service needs on a host.
-pub struct Certificate {
-    /// Its name in `status`, and that of its function in `reload.sh`.
-    pub name: &'static str,
-    /// Who may read it.
-    pub group: &'static str,
-    /// The arguments of that function.
-    pub reload: Vec<String>,
-}
-
-/// The file with a certificate and its key.
-pub fn certificate_file(name: &str) -> String {
-    format!("/etc/ssl/quorate/{name}.pem")
-}
-
-/// For a template: the files of a service, or nothing without TLS.
-pub fn tls_files(site: &Site, name: &str) -> Option<serde_json::Value> {
-    site.tls().is_offered().then(|| {
-        serde_json::json!({"own": certificate_file(name), "trusted": TRUSTED_FILE, "is_required": site.tls().is_required()})
-    })
-}
-
-/// The file with the CAs, if the site has any. Clients get it before the servers need it.
-pub fn trusted_path(site: &Site) -> Option<&'static str> {
-    site.security.as_ref().map(|_| TRUSTED_FILE)
-}
 
 pub fn trusted_file(certificates: &[String]) -> File {
     File::verbatim(TRUSTED_FILE, &certificates.concat())
@@ -128,32 +97,28 @@ impl Service for Security<'_> {
             .then(|| RENEWAL_FILE.into());
     }
 
-    fn resources(&self, _: &Site, _: &Secrets) -> String {
-        String::new()
-    }
-
     fn inspect(&self, run: &Run<'_>, _: &str) -> Result<()> {
         steps::inspect(run)?;
         exceptions::inspect(run)
     }
 
-    fn before_files(&self, run: &Run<'_>, lead: &str) -> Result<()> {
-        steps::record_level(run, lead)?;
-        exceptions::withdraw(run)?;
-        steps::change_authority(run)?;
-        steps::accept_token_keys(run, self)
-    }
-
-    fn prepare(&self, run: &Run<'_>, _: &str) -> Result<()> {
-        // With shared disks, the database's group gets its final ID later.
-        if run.site.storage.is_none() {
-            renew(run)?;
+    fn steps<'a>(&'a self, run: &'a Run<'a>, phase: Phase) -> Steps<'a> {
+        match phase {
+            Phase::BeforeFiles => in_turn([
+                steps::record_level(run),
+                exceptions::withdraw(run),
+                steps::change_authority(run),
+                steps::accept_token_keys(run, self),
+            ]),
+            // With shared disks, the database's group gets its final ID later.
+            Phase::Prepare => in_turn([
+                renew(run).only_if(run.site.storage.is_none()),
+                steps::schedule(run),
+            ]),
+            Phase::Start => exceptions::grant(run),
+            Phase::Finish => follow_up(|| steps::report(run)),
+            _ => Steps::default(),
         }
-        steps::schedule(run)
-    }
-
-    fn finish(&self, run: &Run<'_>, _: &str) -> Result<()> {
-        steps::report(run)
     }
 }
 
@@ -243,11 +208,7 @@ impl Service for Firewall<'_> {
         });
     }
 
-    fn resources(&self, _: &Site, _: &Secrets) -> String {
-        String::new()
-    }
-
-    fn prepare(&self, run: &Run<'_>, _: &str) -> Result<()> {
-        steps::firewall(run, self.0.firewall)
+    fn steps<'a>(&'a self, run: &'a Run<'a>, phase: Phase) -> Steps<'a> {
+        steps::firewall(run, self.0.firewall).only_if(phase == Phase::Prepare)
     }
 }

@@ -3,15 +3,16 @@
 use quorate_credentials::certificate::split;
 
 use super::{
-    FIREWALL_UNIT, RENEWAL_FILE, RENEWAL_UNIT, Security, TRUSTED_FILE, Tls, authorities,
-    issuer_file, trusted_file,
+    FIREWALL_UNIT, RENEWAL_FILE, RENEWAL_UNIT, Security, Tls, authorities, issuer_file,
+    trusted_file,
 };
 use crate::Result;
+use crate::common::keystone;
+use crate::common::security::{TRUSTED_FILE, renew_on};
 use crate::file::{Kind, Role, Site};
 use crate::host::{cmd, sh};
-use crate::services::keystone;
 use crate::steps::restart::Unit;
-use crate::steps::{Change, Run, Step, files, insist, mark};
+use crate::steps::{Change, Run, Step, Steps, files, in_turn, mark, on_each, refuse_unless};
 
 const SCRIPTS: &str = include_str!("scripts.sh");
 
@@ -34,7 +35,6 @@ pub fn first_round(run: &Run<'_>) -> Result<Option<Site>> {
     let site = run.site;
     let is_needed = site.tls().is_required()
         && matches!(site.kind(), Kind::Galera)
-        && !run.is_plan
         && is_running_site(run)?
         && run.marked(&hosts(run), REQUIRED)?.is_none();
     Ok(is_needed.then(|| {
@@ -50,7 +50,7 @@ pub fn inspect_removal(run: &Run<'_>) -> Result<()> {
         return Ok(());
     }
     let secured = run.first_where(&hosts(run), &cmd!["test", "-e", RENEWAL_FILE])?;
-    insist(
+    refuse_unless(
         secured.is_none(),
         "the hosts were set up with [security], but the site file has no such table",
         "put it back; tls = \"optional\" and firewall = false open the site to clients",
@@ -59,7 +59,7 @@ pub fn inspect_removal(run: &Run<'_>) -> Result<()> {
 
 pub fn inspect(run: &Run<'_>) -> Result<()> {
     let (site, all) = (run.site, hosts(run));
-    insist(
+    refuse_unless(
         site.tls().is_offered() || run.marked(&all, OFFERED)?.is_none(),
         "the site uses TLS, which cannot be turned off",
         "set tls = \"optional\" in [security] to admit clients without TLS",
@@ -68,7 +68,7 @@ pub fn inspect(run: &Run<'_>) -> Result<()> {
         let own = site.address_of(host).to_string();
         all.iter().try_for_each(|peer| {
             let source = run.sh(host, &sh!(source_address, site.address_of(peer).to_string()))?;
-            insist(
+            refuse_unless(
                 ["", &own].contains(&source.trim()),
                 format!("{host} connects to {peer} from {}, but [security] admits only its address {own}", source.trim()),
                 "give the route that source address, or correct `address` in the site file",
@@ -79,11 +79,11 @@ pub fn inspect(run: &Run<'_>) -> Result<()> {
 }
 
 /// Asks before a running site begins to use TLS, and again before it refuses clear text.
-pub fn record_level(run: &Run<'_>, lead: &str) -> Result<()> {
-    let (tls, all) = (run.site.tls(), hosts(run));
-    let record = |name, summary, question: Option<&str>| {
-        let check = || {
-            let marks = run.each(&all, |host| run.is_marked(host, name))?;
+pub fn record_level<'a>(run: &'a Run<'a>) -> Steps<'a> {
+    let tls = run.site.tls();
+    let record = |name: &'a str, summary: &'a str, question: Option<&'a str>| {
+        let check = move || {
+            let marks = run.each(&hosts(run), |host| run.is_marked(host, name))?;
             let is_change = !marks.contains(&true) && is_running_site(run)?;
             let question = question.filter(|_| is_change).map(str::to_owned);
             let summary = if marks.contains(&true) {
@@ -93,117 +93,96 @@ pub fn record_level(run: &Run<'_>, lead: &str) -> Result<()> {
             };
             Ok(Change::unless(!marks.contains(&false), summary).map(|it| it.asking(question)))
         };
-        run.ensure(&Step::new(lead, "tls"), check, || {
-            run.execute_on(&all, &mark(name))
-        })
+        Step::new(run.lead(), "tls").ensure(check, move || run.execute_on(&hosts(run), &mark(name)))
     };
-    if tls.is_offered() {
-        let question = "all brokers will stop together once, and no message is delivered until they are back; \
+    let question = "all brokers will stop together once, and no message is delivered until they are back; \
             the other services restart in turn, and the catalog changes to https, for which clients need the CA from `quorate render --client`";
-        let has_brokers = !run.brokers().is_empty();
-        record(OFFERED, "begin to use it", has_brokers.then_some(question))?;
-    }
+    let has_brokers = !run.brokers().is_empty();
+    let offer = record(OFFERED, "begin to use it", has_brokers.then_some(question));
     let question = "clients without TLS will be refused, and the servers restart for that; \
         to move clients outside the site first, set tls = \"optional\"";
-    match tls.is_required() {
-        true => record(REQUIRED, "refuse clear text", Some(question)),
-        false => Ok(()),
-    }
+    let require = record(REQUIRED, "refuse clear text", Some(question));
+    in_turn([
+        offer.only_if(tls.is_offered()),
+        require.only_if(tls.is_required()),
+    ])
 }
 
 /// Before a CA is dropped, all hosts trust the new signing CA, and then all have a certificate from it.
-pub fn change_authority(run: &Run<'_>) -> Result<()> {
-    let wanted = authorities::trusted(run.secrets);
-    let trusted_on = |host: &str| {
-        let has_certificates = cmd!["test", "-e", super::ISSUER_FILE];
-        Ok(match run.holds(host, &has_certificates)? {
-            true => split(&run.sh(host, &cmd!["read_if_present", TRUSTED_FILE])?),
-            false => Vec::new(),
-        })
-    };
-    let all = hosts(run);
-    let found = all.iter().copied().zip(run.each(&all, trusted_on)?);
-    let found = Vec::from_iter(found.filter(|(_, trusted)| !trusted.is_empty()));
-    let Some(signing) = wanted.first() else {
-        return Ok(());
-    };
-    let is_settled = |trusted: &[String]| {
-        trusted.contains(signing) && trusted.iter().all(|it| wanted.contains(it))
-    };
-    if found.iter().all(|(_, trusted)| is_settled(trusted)) {
-        return Ok(());
-    }
-    let question = "the new CA is unknown to the site, so clients outside it will fail until they get the files of `quorate render --client`";
-    let is_unknown = found.iter().all(|(_, trusted)| !trusted.contains(signing));
-    for (index, (host, trusted)) in found.iter().enumerate() {
-        let step = Step::new(host, "trust the new CA");
-        let check = || {
-            let change = Change::unless(trusted_on(host)?.contains(signing), "add it");
-            Ok(change.map(|it| it.asking((is_unknown && index == 0).then(|| question.to_owned()))))
+pub fn change_authority<'a>(run: &'a Run<'a>) -> Steps<'a> {
+    Step::new(run.lead(), "certificate authority").choose(move || {
+        let (wanted, all) = (authorities::trusted(run.secrets), hosts(run));
+        let found = all.iter().copied().zip(run.each(&all, |host| trusted_on(run, host))?);
+        let found = Vec::from_iter(found.filter(|(_, trusted)| !trusted.is_empty()));
+        let Some(signing) = wanted.first() else {
+            return Ok(Steps::default());
         };
-        let both = trusted_file(&[trusted, &wanted[..1]].concat());
-        run.ensure(&step, check, || files::write(run, &step, &[both]))?;
-        renew_on(run, host)?;
-    }
-    found.iter().try_for_each(|(host, _)| {
-        let step = Step::new(host, "sign with the new CA");
-        files::write(run, &step, &[issuer_file(run.secrets)])?;
-        renew_on(run, host)
+        let is_settled = |trusted: &[String]| trusted.contains(signing) && trusted.iter().all(|it| wanted.contains(it));
+        if found.iter().all(|(_, trusted)| is_settled(trusted)) {
+            return Ok(Steps::default());
+        }
+        let question = "the new CA is unknown to the site, so clients outside it will fail until they get the files of `quorate render --client`";
+        let is_unknown = found.iter().all(|(_, trusted)| !trusted.contains(signing));
+        let trust = found.iter().enumerate().map(|(index, (host, trusted))| {
+            let (host, signing, step) = (*host, signing.clone(), Step::new(host, "trust the new CA"));
+            let check = move || {
+                let change = Change::unless(trusted_on(run, host)?.contains(&signing), "add it");
+                Ok(change.map(|it| it.asking((is_unknown && index == 0).then(|| question.to_owned()))))
+            };
+            let write = files::write(run, &step, vec![trusted_file(&[trusted, &wanted[..1]].concat())]);
+            in_turn([step.ensure(check, || run.perform(write)), renew_on(run, host)])
+        });
+        let sign = found.iter().map(|(host, _)| {
+            let step = Step::new(host, "sign with the new CA");
+            in_turn([files::write(run, &step, vec![issuer_file(run.secrets)]), renew_on(run, host)])
+        });
+        Ok(in_turn(trust.chain(sign)))
     })
 }
 
+/// The CAs that a host with certificates trusts.
+fn trusted_on(run: &Run<'_>, host: &str) -> Result<Vec<String>> {
+    Ok(
+        match run.succeeds(host, &cmd!["test", "-e", super::ISSUER_FILE])? {
+            true => split(&run.sh(host, &cmd!["read_if_present", TRUSTED_FILE])?),
+            false => Vec::new(),
+        },
+    )
+}
+
 /// No controller may sign with a key of new settings before all accept it.
-pub fn accept_token_keys(run: &Run<'_>, security: &Security<'_>) -> Result<()> {
-    let accept = |host: &str| {
-        let settings = security.renewal(run.site, run.secrets, host);
-        let is_in_use = run.is_marked(host, keystone::KEYS)?;
-        if !is_in_use || run.sh(host, &cmd!["read_if_present", RENEWAL_FILE])? == settings {
-            return Ok(());
-        }
+pub fn accept_token_keys<'a>(run: &'a Run<'a>, security: &Security<'_>) -> Steps<'a> {
+    on_each(run.controllers(), |host| {
+        let (step, settings) = (
+            Step::new(host, "token keys"),
+            security.renewal(run.site, run.secrets, host),
+        );
         let command = |check: Option<&str>| {
             cmd!["quorate", "renew", "--accept", "--config", "-", check].with_input(&settings)
         };
-        let step = Step::new(host, "token keys");
-        run.ensure_that(
+        let accept = run.ensure_that(
             &step,
             &command(Some("--check")),
             "accept the new ones",
             &command(None),
-        )
-    };
-    run.each(&run.controllers(), accept).map(drop)
+        );
+        step.choose(move || {
+            let is_changed = run.is_marked(host, keystone::KEYS)?
+                && run.sh(host, &cmd!["read_if_present", RENEWAL_FILE])? != settings;
+            Ok(accept.only_if(is_changed))
+        })
+    })
 }
 
-fn renew_on(run: &Run<'_>, host: &str) -> Result<()> {
-    run.ensure_that(
-        &Step::new(host, "certificates and keys"),
-        &cmd!["quorate", "renew", "--check"],
-        "renew and load them",
-        &cmd!["quorate", "renew"].quietly(),
-    )
-}
-
-/// Gives every host current certificates and token keys, if the site has `[security]`.
-pub fn renew(run: &Run<'_>) -> Result<()> {
-    let mut all = hosts(run);
-    all.retain(|_| run.site.security.is_some());
-    // Running services load them one after the other.
-    if run.is_plan || run.seen.members.is_empty() {
-        return run.each(&all, |host| renew_on(run, host)).map(drop);
-    }
-    all.into_iter().try_for_each(|host| renew_on(run, host))
-}
-
-pub fn schedule(run: &Run<'_>) -> Result<()> {
-    let schedule = |host: &str| {
+pub fn schedule<'a>(run: &'a Run<'a>) -> Steps<'a> {
+    on_each(hosts(run), |host| {
         run.ensure_that(
             &Step::new(host, "renewal at boot"),
             &cmd!["systemctl", "-q", "is-enabled", RENEWAL_UNIT],
             "enable it",
             &cmd!["systemctl", "-q", "enable", RENEWAL_UNIT],
         )
-    };
-    run.each(&hosts(run), schedule).map(drop)
+    })
 }
 
 /// The first renewal had no cluster to report to.
@@ -216,7 +195,7 @@ pub fn report(run: &Run<'_>) -> Result<()> {
     run.each(&hosts(run), report).map(drop)
 }
 
-pub fn firewall(run: &Run<'_>, is_wanted: bool) -> Result<()> {
+pub fn firewall<'a>(run: &'a Run<'a>, is_wanted: bool) -> Steps<'a> {
     let outdated = Unit::systemd(FIREWALL_UNIT).mark();
     let (is_done, summary, change) = match is_wanted {
         true => (
@@ -230,17 +209,16 @@ pub fn firewall(run: &Run<'_>, is_wanted: bool) -> Result<()> {
             cmd!["systemctl", "-q", "disable", "--now", FIREWALL_UNIT],
         ),
     };
-    let ensure = |host: &str| {
+    on_each(run.all_hosts(), |host| {
         let step = Step::new(host, "firewall").journal(&[FIREWALL_UNIT]);
         run.ensure_that(&step, &is_done, summary, &change)
-    };
-    run.each(&run.all_hosts(), ensure).map(drop)
+    })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::ProblemKind;
+    use crate::ErrorKind;
     use crate::blueprint::tests::example;
     use crate::host::scripted::Scripted;
     use crate::services::tests::inputs;
@@ -262,9 +240,11 @@ mod tests {
     fn a_running_site_is_not_moved_to_tls_without_consent() {
         let mut hosts = Scripted::default().on("holds is_member", "yes");
         hosts.refuses = true;
-        let problem = record_level(&hosts.run(&inputs(&example())), "c1").unwrap_err();
-        assert_eq!(problem.kind, ProblemKind::NotConfirmed);
-        assert!(problem.message.contains("all brokers will stop together"));
+        let inputs = inputs(&example());
+        let run = hosts.run(&inputs);
+        let error = run.perform(record_level(&run)).unwrap_err();
+        assert_eq!(error.kind, ErrorKind::NotConfirmed);
+        assert!(error.message.contains("all brokers will stop together"));
         assert!(hosts.calls(": mark ").is_empty());
     }
 

@@ -1,8 +1,8 @@
 //! What a site leaves open, for `quorate check`.
 
 use super::Tls;
+use crate::common::keystone;
 use crate::file::{Kind, Site};
-use crate::services::{keystone, nova};
 
 /// One line for each link in clear text, and for each other opening.
 pub fn warnings(site: &Site) -> Vec<String> {
@@ -56,7 +56,7 @@ pub fn warnings(site: &Site) -> Vec<String> {
                 "Keystone's token keys never rotate, and a removed role can stay valid for ten minutes",
             ),
             (
-                site.runs(nova::NAME),
+                site.runs("nova"),
                 "Nova's metadata API is not managed, and may listen at port 8775",
             ),
         ],

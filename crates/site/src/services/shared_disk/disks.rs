@@ -3,7 +3,7 @@
 use super::settings::{Storage, device, partition, reservation_key};
 use crate::Result;
 use crate::host::{cmd, sh};
-use crate::steps::{Change, Run, Step, insist};
+use crate::steps::{Change, Run, Step, Steps, in_turn, on_each, refuse_unless};
 
 const SCRIPTS: &str = include_str!("disks.sh");
 
@@ -101,7 +101,7 @@ fn permit(content: &Content, wwid: &str, format: &[String]) -> Result<()> {
         "check the WWID in the site file; to erase everything on this disk, pass `--format {wwid}`"
     );
     let message = format!("the disk {wwid} is not empty: it has {found}");
-    insist(format.iter().any(|named| named == wwid), message, &help)
+    refuse_unless(format.iter().any(|named| named == wwid), message, &help)
 }
 
 /// Before anything is changed: every server sees the disks, and they may be used.
@@ -117,15 +117,15 @@ pub fn inspect(run: &Run<'_>, storage: &Storage) -> Result<()> {
         storage
             .all_disks()
             .try_for_each(examine)
-            .map_err(|problem| run.explain(&step, problem))
+            .map_err(|error| run.explain(&step, error))
     })
     .map(drop)
 }
 
-pub fn prepare(run: &Run<'_>, storage: &Storage) -> Result<()> {
+pub fn prepare<'a>(run: &'a Run<'a>, storage: &'a Storage) -> Steps<'a> {
     let servers = run.servers();
     let host = servers[0];
-    for wwid in storage.all_disks() {
+    let disks = in_turn(storage.all_disks().map(|wwid| {
         let (disk, timeout_s) = (device(wwid), storage.sbd_timeout_s);
         let (name, summary, script) = match storage.sbd.as_ref() == Some(wwid) {
             true => (
@@ -148,11 +148,11 @@ pub fn prepare(run: &Run<'_>, storage: &Storage) -> Result<()> {
                 sh!(partition_disk, disk, label(run), OFFSET),
             ),
         };
-        let content = || {
+        let content = move || {
             let content = survey(run, storage, host, wwid)?;
             permit(&content, wwid, run.erasable).map(|()| content)
         };
-        let check = || {
+        let check = move || {
             Ok(match content()? {
                 Content::Own => None,
                 Content::Empty => Some(Change::to(format!("{summary} {wwid}"))),
@@ -162,22 +162,24 @@ pub fn prepare(run: &Run<'_>, storage: &Storage) -> Result<()> {
                 ),
             })
         };
-        run.ensure(&Step::new(host, name), check, || {
-            if let Content::Other(_) = content()? {
-                erase(run, storage, wwid)?;
-            }
-            run.execute(host, &script.quietly())
-        })?;
-    }
-    run.each(&servers, |host| {
+        Step::new(host, name)
+            .usually(format!("{summary} {wwid}"))
+            .ensure(check, move || {
+                if let Content::Other(_) = content()? {
+                    erase(run, storage, wwid)?;
+                }
+                run.execute(host, &script.quietly())
+            })
+    }));
+    let devices = on_each(servers, |host| {
         run.ensure_that(
             &Step::new(host, "partition devices"),
             &cmd!["ls", storage.partitions()],
             "create them",
             &sh!(reread_partitions, storage.devices()),
         )
-    })
-    .map(drop)
+    });
+    in_turn([disks, devices])
 }
 
 fn erase(run: &Run<'_>, storage: &Storage, wwid: &str) -> Result<()> {
@@ -185,24 +187,32 @@ fn erase(run: &Run<'_>, storage: &Storage, wwid: &str) -> Result<()> {
     let is_used = sh!(is_disk_in_use, disk, storage.sbd.as_deref() == Some(wwid));
     run.each(&servers, |host| {
         let message = format!("the disk {wwid} is in use on {host}");
-        insist(!run.holds(host, &is_used)?, message, "stop what uses it")
+        refuse_unless(!run.succeeds(host, &is_used)?, message, "stop what uses it")
     })?;
     run.execute_on(&servers, &cmd!["kpartx", "-d", "-p", "-part", disk])?;
     run.execute(servers[0], &sh!(erase_disk, disk))
 }
 
 /// A reservation outlives its fence device, and would refuse the writes of a server that no longer registers its key.
-pub fn clear_reservations(run: &Run<'_>, storage: &Storage) -> Result<()> {
-    for host in run.servers() {
+pub fn clear_reservations<'a>(run: &'a Run<'a>, storage: &'a Storage) -> Steps<'a> {
+    in_turn(run.servers().into_iter().map(|host| {
         let (key, disks) = (reservation_key(host), storage.devices());
-        let reserved = || run.sh(host, &sh!(reserved_disks, key, disks));
-        run.ensure(
-            &Step::new(host, "reservations"),
-            || Ok(Change::unless(reserved()?.is_empty(), "clear them")),
-            || run.execute(host, &sh!(clear_reservations, key, disks)),
-        )?;
-    }
-    Ok(())
+        let (list, clear) = (
+            sh!(reserved_disks, key, disks),
+            sh!(clear_reservations, key, disks),
+        );
+        Step::new(host, "reservations")
+            .usually("clear them")
+            .ensure(
+                move || {
+                    Ok(Change::unless(
+                        run.sh(host, &list)?.is_empty(),
+                        "clear them",
+                    ))
+                },
+                move || run.execute(host, &clear),
+            )
+    }))
 }
 
 #[cfg(test)]
@@ -224,7 +234,7 @@ mod tests {
                 .on("holds ls", "yes");
             let mut run = hosts.run(&inputs);
             run.erasable = erasable;
-            let result = prepare(&run, inputs.0.storage.as_ref().unwrap());
+            let result = run.perform(prepare(&run, inputs.0.storage.as_ref().unwrap()));
             (result.is_ok(), hosts.calls("erase_disk").len())
         };
         assert_eq!(erasures(&[], ""), (false, 0));

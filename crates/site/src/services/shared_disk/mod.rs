@@ -8,26 +8,26 @@ mod volume;
 
 use quorate_probe::settings as probes;
 
-pub use server::OWNS_DATA;
 pub use settings::Storage;
-pub use volume::has_database;
 
-use super::mariadb::{self, ERROR_LOG};
-use super::watchdog::{self, SBD_UNIT};
-use super::{Endpoint, Reach, Service, fencing, security};
+use super::{Endpoint, Event, Reach, Service};
 use crate::Result;
+use crate::common::mariadb::{self, ERROR_LOG};
+use crate::common::shared_disk::DATABASE;
+use crate::common::watchdog::{self, SBD_UNIT};
+use crate::common::{address, fencing, security};
 use crate::distribution::Family;
 use crate::file::{Role, Site, Source};
+use crate::plan::Phase;
 use crate::secrets::Secrets;
-use crate::steps::Run;
 use crate::steps::files::File;
 use crate::steps::restart::Unit;
+use crate::steps::{Run, Steps, in_turn, on_each};
 use crate::template::template;
 use settings::{device, reservation_key};
 
-/// The resources of the volume group and of the database.
+/// The resource of the volume group.
 const VOLUME_GROUP: &str = "db-lvm";
-pub const DATABASE: &str = "db-mysql";
 
 const MULTIPATH_UNIT: &str = "multipathd";
 
@@ -143,7 +143,7 @@ impl Service for SharedDisk<'_> {
                 "volume": storage.volume_device(),
                 "directory": storage.directory,
                 "unfit": quorate_model::UNFIT_ATTRIBUTE,
-                "address": super::address::primitive(site, "db-address", [60, 10]),
+                "address": address::primitive(site, "db-address", [60, 10]),
                 "config": paths.option_file,
                 "data": storage.data_directory(),
                 "socket": paths.socket,
@@ -156,36 +156,29 @@ impl Service for SharedDisk<'_> {
         disks::inspect(run, self.0)
     }
 
-    fn prepare(&self, run: &Run<'_>, _: &str) -> Result<()> {
-        let servers = run.servers();
-        run.each(&servers, |host| server::prepare(run, self.0, host))?;
-        security::renew(run)?;
-        disks::prepare(run, self.0)?;
-        volume::prepare(run, self.0)?;
-        server::record_id(run)
-    }
-
-    fn joined(&self, run: &Run<'_>, lead: &str) -> Result<()> {
-        watchdog::set_up(run, self.0.sbd.is_some(), lead)
-    }
-
-    fn refresh(&self, run: &Run<'_>, _: &str) -> Result<()> {
-        match self.0.reservations {
-            true => Ok(()),
-            false => disks::clear_reservations(run, self.0),
+    fn steps<'a>(&'a self, run: &'a Run<'a>, phase: Phase) -> Steps<'a> {
+        let storage = self.0;
+        match phase {
+            Phase::Prepare => in_turn([
+                on_each(run.servers(), |host| server::prepare(run, storage, host)),
+                security::renew(run),
+                disks::prepare(run, storage),
+                volume::prepare(run, storage),
+                server::record_id(run),
+            ]),
+            Phase::Joined => watchdog::set_up(run, storage.sbd.is_some()),
+            Phase::Refresh if !storage.reservations => disks::clear_reservations(run, storage),
+            Phase::Start => steps::start(run, storage),
+            _ => Steps::default(),
         }
     }
 
-    fn start(&self, run: &Run<'_>, lead: &str) -> Result<()> {
-        steps::start(run, self.0, lead)
-    }
-
-    fn updated(&self, run: &Run<'_>, _: &str, host: &str) -> Result<()> {
-        server::remove_stray_database(run, self.0, host)
-    }
-
-    fn returned(&self, run: &Run<'_>, lead: &str, _: &str) -> Result<()> {
-        mariadb::upgrade_tables(run, steps::wait_for_database(run, lead)?)
+    fn on(&self, run: &Run<'_>, lead: &str, host: &str, event: Event<'_>) -> Result<()> {
+        match event {
+            Event::Updated => server::remove_stray_database(run, self.0, host),
+            Event::Returned => mariadb::upgrade_tables(run, steps::wait_for_database(run, lead)?),
+            _ => Ok(()),
+        }
     }
 }
 

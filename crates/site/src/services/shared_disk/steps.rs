@@ -1,37 +1,53 @@
 //! The steps that need the running database. A test follows each part of the set-up.
 
 use std::cell::Cell;
+use std::sync::{Arc, Mutex};
 
 use super::settings::Storage;
 use super::{server, volume};
-use crate::host::cmd;
-use crate::services::mariadb;
-use crate::services::mariadb::accounts::{self, Passwords};
-use crate::steps::{Run, Step, configuration};
-use crate::{Problem, Result};
+use crate::common::mariadb;
+use crate::common::mariadb::accounts::{self, Passwords};
+use crate::host::{cmd, locked};
+use crate::steps::{Run, Step, Steps, configuration, follow_up, in_turn};
+use crate::{Error, Result};
 
-pub fn start(run: &Run<'_>, storage: &Storage, lead: &str) -> Result<()> {
-    let mut host = wait_for_database(run, lead)?;
+pub fn start<'a>(run: &'a Run<'a>, storage: &'a Storage) -> Steps<'a> {
+    let lead = run.lead();
+    // The server that the last wait has found. A plan does not wait.
+    let server = Arc::new(Mutex::new(None));
+    let wait = |server: Arc<Mutex<_>>| {
+        follow_up(move || wait_for_database(run, lead).map(|host| *locked(&server) = Some(host)))
+    };
     let question = "the database will restart, and clients are not served meanwhile";
-    if server::database_unit().restart_once(run, lead, question)? {
-        host = wait_for_database(run, lead)?;
-    }
-    volume::grow(run, storage, host)?;
-    // The site runs no services that would need both passwords for a while.
-    accounts::ensure(run, host, Passwords::OnlyCurrent)?;
-    server::test_log_in(run, host)?;
-    if run.site.fencing.is_none() {
-        return Ok(());
-    }
-    let step =
-        Step::new(lead, "test: BMCs answer").hint("check the BMCs' addresses, user and password");
-    run.wait(&step, || {
-        run.execute(lead, &cmd!["quorate", "fence", "check"])
-    })
+    let restart = in_turn([
+        wait(server.clone()),
+        server::database_unit().restart_once(run, question),
+        wait(server.clone()),
+    ]);
+    let set_up = Step::new(lead, "databases and accounts").choose(move || {
+        let host = locked(&server).unwrap_or_else(|| find_database(run).unwrap_or(lead));
+        Ok(in_turn([
+            volume::grow(run, storage, host).unlisted_if(run.is_new_site()),
+            // The site runs no services that would need both passwords for a while.
+            accounts::ensure(run, host, Passwords::OnlyCurrent),
+            follow_up(move || server::test_log_in(run, host)),
+        ]))
+    });
+    let test_bmcs = follow_up(move || {
+        let step = Step::new(lead, "test: BMCs answer")
+            .hint("check the BMCs' addresses, user and password");
+        run.wait(&step, || {
+            run.execute(lead, &cmd!["quorate", "fence", "check"])
+        })
+    });
+    in_turn([
+        restart,
+        set_up,
+        test_bmcs.only_if(run.site.fencing.is_some()),
+    ])
 }
 
-/// Waits until the cluster has started the database, and returns its server.
-pub fn wait_for_database<'a>(run: &Run<'a>, lead: &'a str) -> Result<&'a str> {
+fn find_database<'a>(run: &Run<'a>) -> Result<&'a str> {
     let socket = format!("--socket={}", mariadb::installation(run.site).socket);
     // A socket needs no TLS, and on a busy host its set-up can exceed the server's `connect_timeout`.
     let ping = cmd![
@@ -41,13 +57,12 @@ pub fn wait_for_database<'a>(run: &Run<'a>, lead: &'a str) -> Result<&'a str> {
         socket,
         "ping"
     ];
-    let find = || {
-        let host = run.first_where(&run.servers(), &ping)?;
-        host.ok_or_else(|| Problem::failed("no server runs the database", ""))
-    };
-    if run.is_plan {
-        return Ok(find().unwrap_or(lead));
-    }
+    let host = run.first_where(&run.servers(), &ping)?;
+    host.ok_or_else(|| Error::failed("no server runs the database"))
+}
+
+/// Waits until the cluster has started the database, and returns its server.
+pub fn wait_for_database<'a>(run: &Run<'a>, lead: &'a str) -> Result<&'a str> {
     let step = Step::new(lead, "database ready")
         .log(cmd!["quorate", "status"])
         .log(mariadb::log())
@@ -56,7 +71,7 @@ pub fn wait_for_database<'a>(run: &Run<'a>, lead: &'a str) -> Result<&'a str> {
     let found = Cell::new(lead);
     run.wait(&step, || {
         run.execute(lead, &configuration::settle())?;
-        find().map(|host| found.set(host))
+        find_database(run).map(|host| found.set(host))
     })?;
     Ok(found.get())
 }

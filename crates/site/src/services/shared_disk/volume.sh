@@ -12,18 +12,6 @@ add_devices() {
     for device; do lvmdevices --adddev "$device"; done
 }
 
-# system_ids GROUP: prints the host's name and, if the group exists, its name and system ID.
-system_ids() {
-    uname -n
-    vgs --foreign --noheadings -o vg_name,systemid "$1" 2>/dev/null || true
-}
-
-# volume_inventory GROUP VOLUME
-volume_inventory() {
-    vgs --foreign --noheadings --units b --nosuffix -o vg_extent_size,vg_extent_count "$1"
-    lvs --foreign --noheadings --units b --nosuffix -o lv_size,lv_tags "$2" 2>/dev/null || echo 0
-}
-
 # is_in_volume_group GROUP DISK
 is_in_volume_group() {
     [ "$(pvs --noheadings -o vg_name "$2" | tr -d ' ')" = "$1" ]

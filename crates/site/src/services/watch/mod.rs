@@ -1,57 +1,22 @@
 //! `quorate watch` on every host. Each service adds its probes and tasks to the settings.
 
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use quorate_probe::settings;
 
-use quorate_probe::settings::{self, Request, Target};
-
-use super::{Service, security};
+use super::Service;
 use crate::Result;
+use crate::common::watch::PASSWORD_SECRET;
 use crate::file::{Role, Site, Source};
 use crate::host::cmd;
+use crate::plan::Phase;
 use crate::secrets::Secrets;
 use crate::steps::files::File;
 use crate::steps::restart::Unit;
-use crate::steps::{Run, Step};
+use crate::steps::{Run, Step, Steps, follow_up, in_turn, on_each};
 use crate::template::template;
 
 const UNIT: &str = "quorate-watch";
 /// The units of version 1.0 whose work it does.
 const REPLACED: [&str; 2] = ["quorate-renew.timer", "quorate-backup-guard"];
-/// The name of the secret with the probes' password.
-pub const PASSWORD_SECRET: &str = "watch.password";
-/// Where it answers HAProxy's agent checks.
-pub const AGENT: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 5411);
-
-/// A request in clear text.
-pub fn plain(address: IpAddr, port: u16, request: Request) -> Target {
-    Target {
-        address: SocketAddr::new(address, port),
-        trusted: None,
-        request,
-    }
-}
-
-/// A request with TLS, if the site has it.
-pub fn secured(site: &Site, address: IpAddr, port: u16, request: Request) -> Target {
-    Target {
-        trusted: site
-            .tls()
-            .is_offered()
-            .then(|| security::TRUSTED_FILE.into()),
-        ..plain(address, port, request)
-    }
-}
-
-/// A systemd unit that runs on several hosts.
-pub fn unit_service(name: &str, unit: &str, instance: Option<Target>) -> settings::Service {
-    settings::Service {
-        name: name.to_owned(),
-        resource: unit.to_owned(),
-        is_restartable: true,
-        instance,
-        ..settings::Service::default()
-    }
-}
 
 /// What `quorate watch` does on a host, without its password.
 pub fn settings(site: &Site, host: &str) -> settings::Settings {
@@ -112,10 +77,6 @@ impl Service for Watch {
         vec![PASSWORD_SECRET.to_owned()]
     }
 
-    fn packages(&self, _: &Site, _: Role) -> Vec<&'static str> {
-        Vec::new()
-    }
-
     fn files(&self, site: &Site, secrets: &Secrets, host: &str) -> Vec<File> {
         let mut all = settings(site, host);
         if !all.services.is_empty() {
@@ -135,35 +96,35 @@ impl Service for Watch {
         ]
     }
 
-    fn resources(&self, _: &Site, _: &Secrets) -> String {
-        String::new()
-    }
-
-    fn refresh(&self, run: &Run<'_>, _: &str) -> Result<()> {
-        let on_host = |host: &str| {
-            Unit::systemd(UNIT).keep_enabled(run, host)?;
-            REPLACED
-                .iter()
-                .try_for_each(|it| Unit::systemd(it).keep_disabled(run, host))
-        };
-        run.each(&run.all_hosts(), on_host).map(drop)
-    }
-
-    fn finish(&self, run: &Run<'_>, _: &str) -> Result<()> {
-        if settings(run.site, &run.seen.lead)
-            .services
-            .iter()
-            .any(|it| run.seen.stopped.contains(&it.resource))
-        {
-            return Ok(());
+    fn steps<'a>(&'a self, run: &'a Run<'a>, phase: Phase) -> Steps<'a> {
+        match phase {
+            Phase::Refresh => on_each(run.all_hosts(), |host| {
+                let replaced = REPLACED.map(|unit| Unit::systemd(unit).keep_disabled(run, host));
+                in_turn([
+                    Unit::systemd(UNIT).keep_enabled(run, host),
+                    in_turn(replaced),
+                ])
+            }),
+            Phase::Finish => follow_up(|| wait_until_served(run)),
+            _ => Steps::default(),
         }
-        let on_host = |host: &str| {
-            let hint = format!("check that {host} may connect to the virtual address");
-            let step = Step::new(host, "clients served").hint(hint).patience_s(60);
-            run.wait(&step, || {
-                run.execute(host, &cmd!["quorate", "watch", "--once"].quietly())
-            })
-        };
-        run.each(&run.all_hosts(), on_host).map(drop)
     }
+}
+
+fn wait_until_served(run: &Run<'_>) -> Result<()> {
+    let services = settings(run.site, run.lead()).services;
+    if services
+        .iter()
+        .any(|service| run.seen.stopped.contains(&service.resource))
+    {
+        return Ok(());
+    }
+    let on_host = |host: &str| {
+        let hint = format!("check that {host} may connect to the virtual address");
+        let step = Step::new(host, "clients served").hint(hint).patience_s(60);
+        run.wait(&step, || {
+            run.execute(host, &cmd!["quorate", "watch", "--once"].quietly())
+        })
+    };
+    run.each(&run.all_hosts(), on_host).map(drop)
 }

@@ -7,7 +7,7 @@ use quorate_model::{crm, xml};
 
 use crate::host::{Script, cmd};
 use crate::steps::{Run, diff};
-use crate::{Problem, Result, import};
+use crate::{Error, Result, import};
 
 /// Cluster options that Pacemaker writes itself, or that the adoption changes.
 const VOLATILE: [&str; 6] = [
@@ -20,6 +20,7 @@ const VOLATILE: [&str; 6] = [
 ];
 
 /// The site's view of Pacemaker's configuration.
+#[derive(Clone, Copy)]
 pub struct Expected<'a> {
     /// What will be applied, with the operator's edits.
     pub wanted: &'a str,
@@ -33,7 +34,7 @@ pub fn compare(run: &Run<'_>, host: &str, query: &Script, expected: &Expected<'_
     if text.is_empty() {
         return Ok(());
     }
-    let (cib, _) = xml::import(&text).map_err(|error| Problem::failed(error.to_string(), ""))?;
+    let (cib, _) = xml::import(&text).map_err(|error| Error::failed(error.to_string()))?;
     unchanged(&cib.configuration, expected)?;
     let wanted = crm::parse(expected.wanted).0.into_configuration();
     let corosync = run.sh(host, &cmd!["read_if_present", import::COROSYNC_FILE])?;
@@ -55,7 +56,7 @@ pub fn compare(run: &Run<'_>, host: &str, query: &Script, expected: &Expected<'_
         return Ok(());
     }
     // They would keep running unmanaged, and could then be started a second time.
-    Err(Problem::failed(
+    Err(Error::diagnosed(
         format!(
             "Pacemaker has nodes or resources that the site lacks: {}",
             unknown.join(", ")
@@ -80,7 +81,7 @@ fn unchanged(live: &Configuration, expected: &Expected<'_>) -> Result<()> {
         return Ok(());
     }
     let (before, after) = crm::mask_both(&crm::print(&imported), &crm::print(&live));
-    Err(Problem::failed(
+    Err(Error::diagnosed(
         format!(
             "it has changed since the import: {}\n{}",
             Vec::from_iter(changed.iter().map(|key| key.trim())).join(", "),

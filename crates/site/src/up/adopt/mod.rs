@@ -10,7 +10,7 @@ use super::hosts::Facts;
 use crate::Result;
 use crate::host::{Script, cmd, sh};
 use crate::steps::configuration::OWN_MAINTENANCE;
-use crate::steps::{Change, Run, Step, mark};
+use crate::steps::{Change, Run, Step, Steps, in_turn, mark, on_each};
 
 const SCRIPTS: &str = include_str!("scripts.sh");
 
@@ -51,49 +51,55 @@ pub fn inspect(run: &Run<'_>, lead: &str, facts: &[Facts], expected: &Expected<'
         ),
         None => return Ok(()),
     };
-    let check = || compare::compare(run, host, &query, expected).map(|()| None);
-    run.ensure(&Step::new(host, "Pacemaker's configuration"), check, || {
-        Ok(())
+    run.once(&Step::new(host, "Pacemaker's configuration"), || {
+        compare::compare(run, host, &query, expected)
     })
 }
 
 /// Puts Pacemaker in maintenance mode, then stops and disables it on every host.
-pub fn release_resources(run: &Run<'_>, expected: &Expected<'_>) -> Result<()> {
-    let all = run.all_hosts();
-    if let Some(host) = active_host(run)? {
-        let step = Step::new(host, "Pacemaker's maintenance mode").journal(&["pacemaker"]);
-        let check = || {
-            // Also after the change: until then, operators and agents could change the configuration.
-            compare::compare(run, host, &query(), expected)?;
-            let is_done = run.holds(host, &sh!(is_pacemaker_in_maintenance))?
-                && run.marked(&all, OWN_MAINTENANCE)?.is_some();
-            let question = "Pacemaker will be put in maintenance mode and disabled on all hosts; \
-                            resources keep running, but are not recovered until Quorate has taken them over";
-            Ok(Change::unless(is_done, "turn it on")
-                .map(|change| change.asking(question.to_owned())))
-        };
-        run.ensure(&step.patience_s(0), check, || {
-            // The records of an interrupted run are from before it changed anything.
-            let is_resumed = run.holds(host, &sh!(is_pacemaker_in_maintenance))?;
-            run.execute_on(
-                &all,
-                &sh!(record_before_adoption, BEFORE, is_resumed, UNITS),
-            )?;
-            let turn_on = sh!(pacemaker_maintenance, "--update", "true");
-            run.execute(host, &turn_on.then(settle()).then(mark(OWN_MAINTENANCE)))
-        })?;
-    }
-    for unit in UNITS {
-        run.each(&all, |host| {
+pub fn release_resources<'a>(run: &'a Run<'a>, expected: Expected<'a>) -> Steps<'a> {
+    let maintenance = Step::new(run.lead(), "Pacemaker's maintenance mode").choose(move || {
+        let host = active_host(run)?;
+        Ok(host.map_or_else(Steps::default, |host| {
+            begin_maintenance(run, host, expected)
+        }))
+    });
+    let stops = UNITS.map(|unit| {
+        let (is_done, stop) = (
+            sh!(is_stopped_and_disabled, unit),
+            sh!(stop_pacemaker_unit, unit),
+        );
+        on_each(run.all_hosts(), |host| {
             run.ensure_that(
                 &Step::new(host, unit).journal(&[unit]),
-                &sh!(is_stopped_and_disabled, unit),
+                &is_done,
                 "stop and disable it",
-                &sh!(stop_pacemaker_unit, unit),
+                &stop,
             )
-        })?;
-    }
-    Ok(())
+        })
+    });
+    in_turn([maintenance, in_turn(stops)])
+}
+
+fn begin_maintenance<'a>(run: &'a Run<'a>, host: &'a str, expected: Expected<'a>) -> Steps<'a> {
+    let is_in_maintenance = move || run.succeeds(host, &sh!(is_pacemaker_in_maintenance));
+    let check = move || {
+        // Also after the change: until then, operators and agents could change the configuration.
+        compare::compare(run, host, &query(), &expected)?;
+        let is_done =
+            is_in_maintenance()? && run.marked(&run.all_hosts(), OWN_MAINTENANCE)?.is_some();
+        let question = "Pacemaker will be put in maintenance mode and disabled on all hosts; \
+                        resources keep running, but are not recovered until Quorate has taken them over";
+        Ok(Change::unless(is_done, "turn it on").map(|change| change.asking(question.to_owned())))
+    };
+    let step = Step::new(host, "Pacemaker's maintenance mode").journal(&["pacemaker"]);
+    step.patience_s(0).ensure(check, move || {
+        // The records of an interrupted run are from before it changed anything.
+        let record = sh!(record_before_adoption, BEFORE, is_in_maintenance()?, UNITS);
+        run.execute_on(&run.all_hosts(), &record)?;
+        let turn_on = sh!(pacemaker_maintenance, "--update", "true");
+        run.execute(host, &turn_on.then(settle()).then(mark(OWN_MAINTENANCE)))
+    })
 }
 
 /// After this, Pacemaker is no longer put back.

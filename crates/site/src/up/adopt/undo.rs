@@ -10,8 +10,8 @@ use quorate_model::{crm, drbd};
 use super::{BEFORE, Expected, SCRIPTS, UNITS, forget, settle};
 use crate::host::{STATE, cmd, sh};
 use crate::steps::configuration::OWN_MAINTENANCE;
-use crate::steps::{CONTINUES, Change, Run, Step, items, poll, require};
-use crate::{Problem, Result};
+use crate::steps::{Change, Run, Step, poll, require};
+use crate::{Error, Result};
 
 /// How long the operations that Quorate has begun may take.
 const OPERATIONS_TIMEOUT: Duration = Duration::from_secs(300);
@@ -35,7 +35,7 @@ impl Before<'_> {
 }
 
 /// Undoes the adoption as far as that is safe, and adds the outcome to the problem that ended it.
-pub fn put_back(run: &Run<'_>, expected: &Expected<'_>, problem: Problem) -> Problem {
+pub fn put_back(run: &Run<'_>, expected: &Expected<'_>, error: Error) -> Error {
     let read = cmd!["read_state", BEFORE];
     let (mut reached, mut unreachable) = (Vec::new(), Vec::new());
     for host in run.all_hosts() {
@@ -45,12 +45,9 @@ pub fn put_back(run: &Run<'_>, expected: &Expected<'_>, problem: Problem) -> Pro
         }
     }
     if !reached.iter().any(Before::ran_pacemaker) {
-        return problem;
+        return error;
     }
-    let remedy = problem
-        .help
-        .strip_suffix(CONTINUES)
-        .unwrap_or(&problem.help);
+    let remedy = &error.help;
     let (outcome, help) = match restore(run, expected, &reached, &unreachable) {
         Ok(()) => (
             "The adoption was undone: Pacemaker is back as it was.".to_owned(),
@@ -66,10 +63,11 @@ pub fn put_back(run: &Run<'_>, expected: &Expected<'_>, problem: Problem) -> Pro
             ),
         ),
     };
-    Problem {
-        kind: problem.kind,
-        message: format!("{}\n{outcome}", problem.message),
+    Error {
+        kind: error.kind,
+        message: format!("{}\n{outcome}", error.message),
         help,
+        rerun: None,
     }
 }
 
@@ -90,12 +88,12 @@ fn restore(
         )
     })?;
     run.each(&hosts, |host| {
-        run.ensure_that(
+        run.perform(run.ensure_that(
             &Step::new(host, "undo: quorate").journal(&["quorate"]),
             &sh!(has_quorate_stopped),
             "stop and disable it",
             &cmd!["systemctl", "-q", "disable", "--now", "quorate"],
-        )
+        ))
     })?;
     if run.site.sbd {
         // Pacemaker's own SBD needs the watchdog.
@@ -111,12 +109,12 @@ fn restore(
             }
             let (states, verbs): (Vec<_>, Vec<_>) = wanted.into_iter().unzip();
             let commands = verbs.iter().map(|verb| cmd!["systemctl", "-q", verb, unit]);
-            run.ensure_that(
+            run.perform(run.ensure_that(
                 &Step::new(host, format!("undo: {unit}")).journal(&[unit]),
                 &sh!(has_states, unit, states),
                 "start it again",
                 &commands.collect(),
-            )
+            ))
         })?;
     }
     let stays = "Pacemaker runs, but stays in maintenance mode";
@@ -126,7 +124,7 @@ fn restore(
     )?;
     if let Some(id) = new_barrier {
         let message = format!("DRBD's handler has placed `{id}`, which Pacemaker lacks. {stays}");
-        return Err(Problem::failed(message, ""));
+        return Err(Error::failed(message));
     }
     // Before Pacemaker takes over: a later `up` must not find a cluster with the same resources.
     run.each(&hosts, |host| match had(host, "member") {
@@ -134,7 +132,7 @@ fn restore(
         false => run.execute(host, &sh!(wipe_membership)),
     })?;
     end_maintenance(run, reached)
-        .map_err(|it| Problem::failed(format!("{}\n{stays}", it.message), ""))?;
+        .map_err(|it| Error::failed(format!("{}\n{stays}", it.message)))?;
     let clean = cmd!["unmark", OWN_MAINTENANCE].then(forget());
     run.execute_on(&hosts, &clean.then(cmd!["sync", STATE]))
 }
@@ -146,12 +144,12 @@ fn freeze_quorate(
     run: &Run<'_>,
     expected: &Expected<'_>,
     hosts: &[&str],
-    may_change: impl Fn() -> Result<()>,
+    may_change: impl Fn() -> Result<()> + Sync,
 ) -> Result<Option<String>> {
     let wanted = crm::parse(expected.wanted).0.into_configuration();
     let mut new_barrier = None;
     for host in hosts {
-        if !run.holds(host, &cmd!["systemctl", "-q", "is-active", "quorate"])? {
+        if !run.succeeds(host, &cmd!["systemctl", "-q", "is-active", "quorate"])? {
             continue;
         }
         let show = || {
@@ -170,14 +168,14 @@ fn freeze_quorate(
             ))
         };
         let step = Step::new(host, "undo: Quorate's maintenance").journal(&["quorate"]);
-        run.ensure(&step, check, || {
+        run.perform(step.ensure(check, || {
             may_change()?;
             run.execute(host, &cmd!["quorate", "--yes", "maintenance", "on"])?;
             run.each(hosts, |host| {
                 poll(OPERATIONS_TIMEOUT, || is_quiet(run, host))
             })
             .map(drop)
-        })?;
+        }))?;
         let live = show()?;
         let mut new =
             drbd::barriers(&live).filter(|it| drbd::barriers(&wanted).all(|known| known != *it));
@@ -190,20 +188,16 @@ fn freeze_quorate(
 ///
 /// `crm_resource --wait` would also wait for a first monitor that the maintenance has held back.
 fn is_quiet(run: &Run<'_>, host: &str) -> Result<()> {
-    if !run.holds(host, &cmd!["systemctl", "-q", "is-active", "quorate"])? {
+    if !run.succeeds(host, &cmd!["systemctl", "-q", "is-active", "quorate"])? {
         return Ok(());
     }
     let status = run.status(host)?;
-    let mut instances = items(&status["resources"])
-        .iter()
-        .flat_map(|it| items(&it["active"]));
-    let mut actions = items(&status["running"])
-        .iter()
-        .filter_map(serde_json::Value::as_str);
     require(
-        status["is_maintenance"] == true
-            && instances.all(|it| it["pending"].is_null())
-            && actions.all(|it| it.contains("_monitor_")),
+        status.is_maintenance
+            && status
+                .instances()
+                .all(|instance| instance.pending.is_none())
+            && status.running.iter().all(|key| key.contains("_monitor_")),
         "a resource is still being started or stopped",
     )
 }
@@ -216,7 +210,7 @@ fn end_maintenance(run: &Run<'_>, all: &[Before<'_>]) -> Result<()> {
         let step = Step::new(host, "undo: Pacemaker rejoined").journal(&["pacemaker"]);
         run.wait(&step.patience_s(300), || {
             require(
-                run.holds(host, &has_joined)?,
+                run.succeeds(host, &has_joined)?,
                 "it has not joined a partition with quorum",
             )
         })
@@ -233,16 +227,16 @@ fn end_maintenance(run: &Run<'_>, all: &[Before<'_>]) -> Result<()> {
             "Pacemaker is stopped on {}, and would fence that node",
             absent.host
         );
-        return Err(Problem::failed(message, ""));
+        return Err(Error::failed(message));
     }
     let restore = match former {
         "" => sh!(pacemaker_maintenance, "--delete"),
         _ => sh!(pacemaker_maintenance, "--update", former),
     };
-    run.ensure_that(
+    run.perform(run.ensure_that(
         &Step::new(first.host, "undo: Pacemaker's maintenance").journal(&["pacemaker"]),
         &sh!(has_maintenance_value, former),
         "end it",
         &settle().then(restore),
-    )
+    ))
 }

@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use super::SCRIPTS;
 use crate::Result;
+use crate::common::{mariadb, security};
 use crate::file::{Kind, in_url};
 use crate::host::sh;
-use crate::services::{mariadb, security};
-use crate::steps::{Change, Run, Step, insist, poll, require};
+use crate::steps::{Change, Run, Step, poll, refuse_unless, require};
 use crate::template::template;
 
 const PROGRAM: &str = include_str!("client.sh");
@@ -52,7 +52,7 @@ impl<'a> Watch<'a> {
         )?;
         let watch = Self { run, host };
         poll(Duration::from_secs(30), || watch.longest_wait())
-            .or_else(|problem| run.execute(host, &sh!(stop_client)).and(Err(problem)))?;
+            .or_else(|error| run.execute(host, &sh!(stop_client)).and(Err(error)))?;
         Ok(watch)
     }
 
@@ -85,7 +85,7 @@ impl<'a> Watch<'a> {
             self.host,
             longest.as_secs()
         );
-        insist(
+        refuse_unless(
             longest <= self.limit(),
             message,
             "`quorate history` shows what happened; correct the cause",

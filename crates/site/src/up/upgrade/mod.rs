@@ -2,13 +2,17 @@
 
 mod client;
 
-use serde_json::Value;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
-use super::{each_service, hosts, members};
+use super::{hosts, members};
+use crate::common::shared_disk;
 use crate::file::Kind;
 use crate::host::{cmd, sh};
-use crate::steps::{Change, Run, Step, insist, items, mark};
-use crate::{Problem, Result, services};
+use crate::services::{self, Event};
+use crate::steps::status::Status;
+use crate::steps::{Change, ChangeKind, Run, Step, Steps, in_turn, mark, refuse_unless};
+use crate::{Error, Result};
 
 const SCRIPTS: &str = include_str!("scripts.sh");
 
@@ -49,7 +53,7 @@ fn updates(run: &Run<'_>, host: &str) -> Result<Vec<Update>> {
     let all: Vec<Update> = text.lines().filter_map(words).collect();
     match all.iter().find(|it| changes_series(it)) {
         None => Ok(all),
-        Some([name, old, new]) => Err(Problem::failed(
+        Some([name, old, new]) => Err(Error::diagnosed(
             format!("{name} would change from {old} to {new}, which is another release"),
             "correct the host's package sources; docs/guides/updates.md describes the move to another release",
         )),
@@ -78,6 +82,8 @@ fn needed(run: &Run<'_>, host: &str) -> Result<Option<Change>> {
         .iter()
         .map(|[name, old, new]| format!("{name} {old} -> {new}\n"));
     Ok(Some(Change {
+        kind: ChangeKind::Packages(all.len()),
+        diff_of_existing: lines.clone().collect(),
         diff: lines.collect(),
         ..Change::to(summary)
     }))
@@ -85,7 +91,7 @@ fn needed(run: &Run<'_>, host: &str) -> Result<Option<Change>> {
 
 pub fn refuse_if_unfinished(run: &Run<'_>, upgrades: bool) -> Result<()> {
     let host = run.marked(&run.all_hosts(), UNFINISHED)?;
-    insist(
+    refuse_unless(
         host.is_none() || upgrades,
         format!(
             "the update of {} has not finished",
@@ -98,12 +104,12 @@ pub fn refuse_if_unfinished(run: &Run<'_>, upgrades: bool) -> Result<()> {
 /// Finishes the host at which an earlier run has stopped.
 pub fn resume(run: &Run<'_>) -> Result<()> {
     match run.marked(&run.all_hosts(), UNFINISHED)? {
-        Some(host) if !run.is_plan => one(run, host),
-        _ => Ok(()),
+        Some(host) => run.perform(one(run, host)),
+        None => Ok(()),
     }
 }
 
-/// The changes that [`all`] would make.
+/// The changes that [`steps`] would make.
 pub fn plan(run: &Run<'_>) -> Result<Vec<Change>> {
     let missing = run
         .site
@@ -113,35 +119,43 @@ pub fn plan(run: &Run<'_>) -> Result<Vec<Change>> {
     if let Some(host) = missing
         && run.marked(&run.all_hosts(), UNFINISHED)?.is_none()
     {
-        return Err(Problem::failed(
+        return Err(Error::diagnosed(
             format!("{host} is down or in standby, so the site cannot spare another host"),
             "`quorate status` shows how to bring it back",
         ));
     }
-    let mut run = run.fork();
-    run.is_plan = true;
-    all(&run).map(|()| run.into_changes())
+    run.preview(steps(run)?, false)
 }
 
-pub fn all(run: &Run<'_>) -> Result<()> {
+/// Refreshes the hosts' package lists, and returns the steps of their updates.
+pub fn steps<'a>(run: &'a Run<'a>) -> Result<Steps<'a>> {
     let hosts = run.all_hosts();
     let is_due = run.each(&hosts, |host| {
         let step = Step::new(host, "package lists").hint("check the host's package sources");
         hosts::manage_packages(run, host, &cmd!["refresh_package_lists"])
             .and_then(|()| Ok(needed(run, host)?.is_some()))
-            .map_err(|problem| run.explain(&step, problem))
+            .map_err(|error| run.explain(&step, error))
     })?;
     let mut due = Vec::from_iter(hosts.iter().zip(is_due).filter(|it| it.1).map(|it| *it.0));
     if due.is_empty() {
-        return Ok(());
+        return Ok(Steps::default());
     }
     let servers = run.names(|role| !role.is_witness());
     let status = run.status(servers[0]).unwrap_or_default();
     let active = active_server(run, &status);
     // The host that clients need least shows a bad package first, and the database moves as seldom as it can.
     due.sort_by_key(|host| (servers.contains(host), Some(*host) == active));
-    back_up(run, &servers, active, &due)?;
-    due.into_iter().try_for_each(|host| one(run, host))?;
+    let backup = back_up(run, &servers, active, &due);
+    let updates = in_turn(due.into_iter().map(|host| one(run, host)));
+    Ok(in_turn([
+        backup,
+        updates,
+        crate::steps::follow_up(|| warn_of_kernels(run)),
+    ]))
+}
+
+fn warn_of_kernels(run: &Run<'_>) -> Result<()> {
+    let hosts = run.all_hosts();
     for (host, kernel) in hosts
         .iter()
         .zip(run.each(&hosts, |it| run.sh(it, &sh!(waiting_kernel)))?)
@@ -157,19 +171,23 @@ pub fn all(run: &Run<'_>) -> Result<()> {
 }
 
 /// The writer, or the server that has the shared disks.
-fn active_server<'a>(run: &Run<'_>, status: &'a Value) -> Option<&'a str> {
-    if matches!(run.site.kind(), Kind::Galera) {
-        return status["galera"][0]["writer"].as_str();
+fn active_server<'a>(run: &Run<'_>, status: &'a Status) -> Option<&'a str> {
+    match run.site.kind() {
+        Kind::Galera => status.writer(),
+        _ => Some(&status.instances_of(shared_disk::DATABASE).first()?.node),
     }
-    let mut resources = items(&status["resources"]).iter();
-    resources.find(|it| it["id"] == services::shared_disk::DATABASE)?["active"][0]["node"].as_str()
 }
 
 /// Asks once for the whole update, and takes a backup.
-fn back_up(run: &Run<'_>, servers: &[&str], active: Option<&str>, due: &[&str]) -> Result<()> {
+fn back_up<'a>(
+    run: &'a Run<'a>,
+    servers: &[&'a str],
+    active: Option<&str>,
+    due: &[&str],
+) -> Steps<'a> {
     let is_galera = matches!(run.site.kind(), Kind::Galera);
     let has_spare_data = |host: &&&str| (Some(**host) == active) != is_galera;
-    let host = servers.iter().find(has_spare_data).unwrap_or(&servers[0]);
+    let host = *servers.iter().find(has_spare_data).unwrap_or(&servers[0]);
     let mut question = format!("{} will be drained and updated", due.join(", then "));
     if !is_galera {
         question += "; clients are not served while the database moves";
@@ -181,37 +199,36 @@ fn back_up(run: &Run<'_>, servers: &[&str], active: Option<&str>, due: &[&str]) 
             "none, because the site has no [backup]"
         }
     };
-    let is_done = std::cell::Cell::new(false);
-    run.ensure(
-        &Step::new(host, "backup").hint("`quorate database list` shows the state of the backups"),
-        || Ok(Change::unless(is_done.get(), summary).map(|it| it.asking(question.clone()))),
-        || {
-            is_done.set(true);
-            let backup = cmd!["quorate", "database", "backup"].quietly();
-            (run.site.backup.as_ref()).map_or(Ok(()), |_| run.execute(host, &backup))
-        },
-    )
+    let is_done = Arc::new(AtomicBool::new(false));
+    let was_done = is_done.clone();
+    Step::new(host, "backup")
+        .hint("`quorate database list` shows the state of the backups")
+        .ensure(
+            move || {
+                Ok(Change::unless(was_done.load(Ordering::Relaxed), summary)
+                    .map(|it| it.asking(question.clone())))
+            },
+            move || {
+                is_done.store(true, Ordering::Relaxed);
+                let backup = cmd!["quorate", "database", "backup"].quietly();
+                (run.site.backup.as_ref()).map_or(Ok(()), |_| run.execute(host, &backup))
+            },
+        )
 }
 
-fn one(run: &Run<'_>, host: &str) -> Result<()> {
+fn one<'a>(run: &'a Run<'a>, host: &'a str) -> Steps<'a> {
     let servers = run.names(|role| !role.is_witness());
     let lead = *servers.iter().find(|it| **it != host).unwrap_or(&host);
     let step = Step::new(host, "update")
         .log(cmd!["quorate", "status"])
         .hint("the other hosts were left as they are; correct the cause");
-    let change = || {
+    let change = move || {
         let watch = client::Watch::start(run, lead)?;
         let updated = update(run, lead, host, &watch);
         watch.finish(host, updated)?;
         run.execute(host, &cmd!["unmark", UNFINISHED])
     };
-    run.ensure(&step, || needed(run, host), change)
-        .map_err(|problem| Problem {
-            help: problem
-                .help
-                .replace("`quorate up`", "`quorate up --upgrade`"),
-            ..problem
-        })
+    step.ensure(move || needed(run, host), change)
 }
 
 fn update(run: &Run<'_>, lead: &str, host: &str, watch: &client::Watch<'_>) -> Result<()> {
@@ -222,22 +239,23 @@ fn update(run: &Run<'_>, lead: &str, host: &str, watch: &client::Watch<'_>) -> R
     members::spare(run, lead, host)?;
     run.execute(host, &mark(UNFINISHED))?;
     members::drain(run, lead, host)?;
-    if let Err(problem) = watch.check() {
+    if let Err(error) = watch.check() {
         // The others do not serve without this host, which has not been changed yet.
         run.execute(lead, &cmd!["quorate", "online", host])?;
-        return Err(problem);
+        return Err(error);
     }
     hosts::manage_packages(run, host, &cmd!["install_updates"])?;
-    hosts::autostart(run, host)?;
+    run.perform(hosts::autostart(run, host))?;
     run.execute(
         host,
         &sh!(runs_outdated_daemon).under(cmd!["mark_if", hosts::daemon().mark()]),
     )?;
-    members::reload_daemons(run, lead)?;
-    (services::on(run.site, host).iter()).try_for_each(|it| it.updated(run, lead, host))?;
+    run.perform(members::reload_daemons(run, lead))?;
+    (services::on(run.site, host).iter())
+        .try_for_each(|it| it.on(run, lead, host, Event::Updated))?;
     watch.check()?;
     run.execute(lead, &cmd!["quorate", "online", host])?;
-    each_service(run, |service| service.returned(run, lead, host))?;
+    (services::of(run.site).iter()).try_for_each(|it| it.on(run, lead, host, Event::Returned))?;
     members::verify(run, lead, &[])
 }
 
@@ -248,7 +266,12 @@ mod tests {
     use crate::host::scripted::Scripted;
     use crate::services::tests::inputs;
 
-    const STATUS: &str = r#"{"galera": [{"writer": "c1"}]}"#;
+    const STATUS: &str = r#"{"has_quorum": true, "is_maintenance": false, "blocked": [], "nodes": [], "resources": [], "failures": [],
+        "moves": [], "running": [], "galera": [{"writer": "c1"}]}"#;
+
+    fn all(run: &Run<'_>) -> Result<()> {
+        run.perform(steps(run)?)
+    }
 
     #[test]
     fn a_failed_installation_leaves_its_host_in_standby_and_the_others_untouched() {
@@ -258,8 +281,8 @@ mod tests {
             .on("holds quorate status", "yes")
             .on("client_report", "0 ok\n")
             .failing("t1: quietly install_updates", "dpkg failed");
-        let problem = all(&hosts.run(&inputs(&example()))).unwrap_err();
-        assert!(problem.message.starts_with("t1: "), "{problem:?}");
+        let error = all(&hosts.run(&inputs(&example()))).unwrap_err();
+        assert!(error.message.starts_with("t1: "), "{error:?}");
         hosts.assert_order(&[
             "c2: quietly quorate database backup",
             "t1: mark upgrade",
@@ -295,7 +318,7 @@ mod tests {
         let inputs = inputs(&example());
         let run = hosts.run(&inputs);
         for service in services::on(run.site, "c1") {
-            service.updated(&run, "c2", "c1").unwrap();
+            service.on(&run, "c2", "c1", Event::Updated).unwrap();
         }
         hosts.assert_order(&[
             "c2: with_input",

@@ -1,0 +1,43 @@
+//! What a service needs to describe its probes.
+
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+
+use quorate_probe::settings::{self, Request, Target};
+
+use super::security;
+use crate::file::Site;
+
+/// The name of the secret with the probes' password.
+pub const PASSWORD_SECRET: &str = "watch.password";
+/// Where it answers HAProxy's agent checks.
+pub const AGENT: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 5411);
+/// A request in clear text.
+pub fn plain(address: IpAddr, port: u16, request: Request) -> Target {
+    Target {
+        address: SocketAddr::new(address, port),
+        trusted: None,
+        request,
+    }
+}
+
+/// A request with TLS, if the site has it.
+pub fn secured(site: &Site, address: IpAddr, port: u16, request: Request) -> Target {
+    Target {
+        trusted: site
+            .tls()
+            .is_offered()
+            .then(|| security::TRUSTED_FILE.into()),
+        ..plain(address, port, request)
+    }
+}
+
+/// A systemd unit that runs on several hosts.
+pub fn unit_service(name: &str, unit: &str, instance: Option<Target>) -> settings::Service {
+    settings::Service {
+        name: name.to_owned(),
+        resource: unit.to_owned(),
+        is_restartable: true,
+        instance,
+        ..settings::Service::default()
+    }
+}
