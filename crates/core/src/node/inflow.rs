@@ -488,6 +488,10 @@ impl Node {
                 self.step_fencing(out, |fencing, context| {
                     fencing.met(peer, incarnation.boot, context)
                 });
+                // An agent that still calls a silent device could get through, and would then end the new boot.
+                if self.state.boot(peer) != incarnation.boot {
+                    self.executor.spare(peer, out);
+                }
             }
             ContactState::Lost { since } => {
                 contact.is_up = false;

@@ -108,18 +108,40 @@ fn it_is_powered_on_also_where_a_slow_device_has_ended_its_next_boot() {
     cluster.slow.insert("st2 off".to_owned(), 15_000);
     fences_for_quorum(&mut cluster);
     cluster.run(500);
+    // The agent is killed when n2 is back. The device has the command, and carries it out below.
+    cluster.dead_bmcs.insert("st2".to_owned());
     cluster.cut("n2");
     cluster.power_on("n2");
     cluster.elect_node("n1");
     cluster.run(2_000);
+    cluster.dead_bmcs.clear();
     assert_eq!(presence(&cluster, "n2"), Presence::Online);
+    let before = cluster.count("st2 on n1");
     cluster.cut("n1");
     cluster.cut("n2");
     cluster.leader = None;
     cluster.power_on("n1");
     loses_quorum(&mut cluster, "n1");
     cluster.run(6_000);
-    assert_eq!(cluster.count("st2 on n1"), 1);
+    assert_eq!(cluster.count("st2 on n1"), before + 1);
+}
+
+#[test]
+fn an_agent_that_still_waits_for_its_device_does_not_end_the_next_boot() {
+    let mut cluster = Cluster::new(&["n1", "n2"], DATABASE);
+    cluster.run(1_000);
+    cluster.dead_bmcs.insert("st2".to_owned());
+    cluster.slow.insert("st2 off".to_owned(), 15_000);
+    fences_for_quorum(&mut cluster);
+    cluster.run(500);
+    cluster.cut("n2");
+    cluster.power_on("n2");
+    cluster.elect_node("n1");
+    cluster.run(2_000);
+    cluster.dead_bmcs.clear();
+    let boot = cluster.hosts["n2"].boot;
+    cluster.run(30_000);
+    assert!(cluster.hosts["n2"].is_powered && cluster.hosts["n2"].boot == boot);
 }
 
 /// Whoever found it off may be at work on it.
