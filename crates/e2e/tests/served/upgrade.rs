@@ -31,16 +31,32 @@ fn a_site_of_the_last_release_is_upgraded_by_up_and_loses_a_host() {
         lab: &lab,
         judge: Judge::start(&lab, &released).unwrap(),
     };
+    replace_program(&scene, &program);
     let site = Site::open(&lab, &program).unwrap();
-    scene.case("`up` of this version", |scene| {
+    scene.case("`up` of this version", |_| {
         site.workstation.build().unwrap();
-        until("the level has risen", || {
-            scene.quorate("version").contains("protocol version 4")
-        });
     });
     assert!(site.workstation.changes(&[]).unwrap().is_empty());
     loses_a_host(&lab, &program);
     scene.judge.approve("a pulled cord");
+}
+
+/// As the package does.
+fn replace_program(scene: &Scene<'_>, program: &Path) {
+    scene.case("the program is replaced on one host at a time", |scene| {
+        for host in scene.lab.hosts() {
+            std::fs::copy(program, host.path("/usr/sbin/quorate.new").unwrap()).unwrap();
+            host.shell("mv /usr/sbin/quorate.new /usr/sbin/quorate && systemctl reload quorate")
+                .unwrap();
+            scene.judge.wait_served(PATIENCE).unwrap();
+            until("the node is back", || {
+                host.run(["quorate", "status"]).is_ok()
+            });
+        }
+        until("the level has risen", || {
+            scene.quorate("version").contains("protocol version 4")
+        });
+    });
 }
 
 fn loses_a_host(lab: &Lab, program: &Path) {
@@ -77,20 +93,7 @@ fn a_site_of_version_1_0_hides_an_outage_and_is_upgraded_while_clients_are_serve
 
     let servers = || [0, 1].map(|it| lab.hosts()[it].process("mariadbd"));
     let before = servers();
-    scene.case("the program is replaced on one host at a time", |scene| {
-        for host in lab.hosts() {
-            std::fs::copy(&program, host.path("/usr/sbin/quorate.new").unwrap()).unwrap();
-            host.shell("mv /usr/sbin/quorate.new /usr/sbin/quorate && systemctl reload quorate")
-                .unwrap();
-            scene.judge.wait_served(PATIENCE).unwrap();
-            until("the node is back", || {
-                host.run(["quorate", "status"]).is_ok()
-            });
-        }
-        until("the level has risen", || {
-            scene.quorate("version").contains("protocol version 4")
-        });
-    });
+    replace_program(&scene, &program);
     let site = Site::open(&lab, &program).unwrap();
     scene.case("`up` adds the probes and the leases", |_| {
         site.workstation.build().unwrap();
