@@ -221,7 +221,7 @@ pub fn standby_effect(current: &Current, node: &NodeName) -> (String, Option<Obs
 
 /// The first start, stop, promotion or fencing that is due. A service that is about to come back is down.
 pub(crate) fn left_to_do(state: &ClusterState, local: &LocalView) -> Option<String> {
-    // With masks in the place of passwords all that has one looks as if it had to be started anew.
+    // If passwords are masked, each resource that has one would seem to need a restart.
     if state.document.text.contains(MASK) {
         return None;
     }
