@@ -9,11 +9,11 @@ use quorate_core::api::event::AgentCall;
 const LISTEN: &str = "0A";
 
 /// The socket that a monitor must find.
-#[derive(Clone, Copy)]
+#[derive(Clone)]
 pub(crate) struct Listener {
     pub port: NonZeroU16,
-    /// A load balancer on this host has the same port at this address.
-    except: Option<IpAddr>,
+    /// A load balancer on this host has the same port at these addresses.
+    except: Vec<IpAddr>,
 }
 
 /// What a recurring monitor must find. A probe needs nothing: it must report a unit that runs as running.
@@ -27,13 +27,17 @@ pub(crate) fn required(call: &AgentCall) -> Result<Option<Listener>, String> {
     let Some(port) = attribute("tcp_port") else {
         return Ok(None);
     };
-    let address = |text: &String| {
+    let address = |text: &str| {
         (text.parse()).map_err(|_| format!("tcp_except must be an IP address, found `{text}`"))
     };
     Ok(Some(Listener {
         port: (port.parse())
             .map_err(|_| format!("tcp_port must be between 1 and 65535, found `{port}`"))?,
-        except: attribute("tcp_except").map(address).transpose()?,
+        except: attribute("tcp_except")
+            .into_iter()
+            .flat_map(|text| text.split_whitespace())
+            .map(address)
+            .collect::<Result<_, _>>()?,
     }))
 }
 
@@ -45,18 +49,19 @@ fn as_listed(octets: &[u8]) -> String {
 
 impl Listener {
     /// Whether a process on this host listens there. No connection is made, so the service logs nothing.
-    pub fn is_open(self) -> bool {
+    pub fn is_open(&self) -> bool {
         let tables = ["/proc/net/tcp", "/proc/net/tcp6"].into_iter();
         let mut tables = tables.filter_map(|path| std::fs::read_to_string(path).ok());
         let suffix = format!(":{:04X}", self.port);
-        let except = (self.except).map(|it| match it {
+        let except = Vec::from_iter(self.except.iter().map(|it| match it {
             IpAddr::V4(it) => as_listed(&it.octets()),
             IpAddr::V6(it) => as_listed(&it.octets()),
-        });
+        }));
         let is_listener = |line: &str| {
             let mut columns = line.split_whitespace().skip(1).step_by(2);
             let address = columns.next().and_then(|local| local.strip_suffix(&suffix));
-            address.is_some() && address != except.as_deref() && columns.next() == Some(LISTEN)
+            address.is_some_and(|address| except.iter().all(|other| other != address))
+                && columns.next() == Some(LISTEN)
         };
         tables.any(|table| table.lines().any(is_listener))
     }

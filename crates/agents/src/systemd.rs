@@ -409,7 +409,8 @@ impl Systemd {
         loop {
             let result = self.check_state(unit).await?;
             let is_active = result.outcome == Outcome::Exited(0);
-            let Some(Listener { port, .. }) = required.filter(|it| is_active && !it.is_open())
+            let Some(&Listener { port, .. }) =
+                required.as_ref().filter(|it| is_active && !it.is_open())
             else {
                 return Ok(result);
             };

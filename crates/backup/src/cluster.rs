@@ -17,6 +17,8 @@ pub trait Cluster {
     fn memory(&self) -> Option<Memory>;
     /// Replaces that. While a job runs, the cluster does not move its service for a mere preference.
     fn remember(&self, memory: &Memory);
+    /// Shows what can be restored.
+    fn publish_restorable(&self, _: &quorate_status::backup::Restorable) {}
     /// The token by which it owns destinations. If it has none, it takes the one that is offered.
     fn token(&self, offered: Option<&str>) -> Option<String>;
     /// The servers that have the data, this host's first.

@@ -101,6 +101,9 @@ fn run_in<'scope, 'a>(
             runner.test.as_ref().map(|_| Job::Test),
         );
         runner.note(Job::Read, catalog.as_ref().map(drop).map_err(Error::clone));
+        catalog
+            .iter()
+            .for_each(|catalog| cluster.publish_restorable(&restorable(catalog)));
         runner.contents = catalog.as_ref().ok().map(contents).or(runner.contents);
         report(&runner.report());
         let Ok(catalog) = catalog else {
@@ -111,6 +114,35 @@ fn run_in<'scope, 'a>(
             report(&runner.report());
             runner.wait_for_change(&catalog, interval);
         }
+    }
+}
+
+/// The newest spans and base backups.
+fn restorable(catalog: &Catalog) -> quorate_status::backup::Restorable {
+    const SHOWN_MAX: usize = 100;
+    let spans = plan::spans(catalog);
+    let growing = spans
+        .last()
+        .filter(|span| plan::current_base(catalog).is_some() && span.to_ms.is_some());
+    let shown = |span: &plan::Span| {
+        // The time of its last transaction is not known, if a missing file ends it.
+        let to_ms = span.to_ms.unwrap_or(span.from_ms);
+        quorate_status::backup::RestorableSpan {
+            from_ms: span.from_ms,
+            to_ms: (Some(span) != growing).then_some(to_ms),
+        }
+    };
+    quorate_status::backup::Restorable {
+        spans: spans[spans.len().saturating_sub(SHOWN_MAX)..]
+            .iter()
+            .map(shown)
+            .collect(),
+        bases_ms: catalog
+            .bases()
+            .rev()
+            .take(SHOWN_MAX)
+            .map(|base| base.finished_ms)
+            .collect(),
     }
 }
 

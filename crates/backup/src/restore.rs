@@ -396,6 +396,79 @@ impl Restored {
     }
 }
 
+/// The data of one point, in a server that is removed with its files when this is dropped.
+pub struct Snapshot {
+    scratch: Scratch,
+    restored: Restored,
+}
+
+impl Snapshot {
+    const LOGIN: &str = "scratch-login.cnf";
+
+    /// Restores into a new directory in `parent`.
+    pub fn open(
+        archive: &Archive,
+        point: &Point,
+        parent: &Path,
+        progress: Progress<'_>,
+    ) -> Result<Self> {
+        let restored = Restored::unpack(
+            archive,
+            point,
+            &parent.join(format!("copy-{}", std::process::id())),
+            progress,
+        )?;
+        let (mut scratch, password) = (
+            restored.replay(archive, point, progress)?,
+            crate::random_word(),
+        );
+        scratch.server.query(&format!(
+            "GRANT ALL ON *.* TO quorate_copy@localhost IDENTIFIED BY PASSWORD '{}'",
+            quorate_mariadb::account::hash(&password)
+        ))?;
+        let (file, socket) = (
+            restored.directory.join(Self::LOGIN),
+            scratch::socket(&restored.directory)?,
+        );
+        let login = format!(
+            "[client]\nuser = quorate_copy\npassword = {password}\nsocket = \"{}\"\nloose-skip-ssl\n",
+            socket.display()
+        );
+        std::fs::write(&file, login).map_err(cannot("write", &file))?;
+        Ok(Self { scratch, restored })
+    }
+
+    /// A session with all privileges.
+    pub fn database(&mut self) -> &mut quorate_mariadb::Database {
+        &mut self.scratch.server.0
+    }
+
+    /// Only root and the database's user can read it, and it is removed with the snapshot.
+    pub fn directory(&self) -> &Path {
+        &self.restored.directory
+    }
+
+    /// Starts `mariadb-dump` with these further arguments.
+    pub fn dump(&self, arguments: &[&str]) -> Result<Tool> {
+        let mut command = tool::command(&[
+            "mariadb-dump",
+            &format!(
+                "--defaults-file={}",
+                self.directory().join(Self::LOGIN).display()
+            ),
+        ]);
+        command.args([
+            "--default-character-set=utf8mb4",
+            "--hex-blob",
+            "--max-allowed-packet=1G",
+            "--skip-lock-tables",
+            "--skip-add-locks",
+            "--skip-disable-keys",
+        ]);
+        Tool::spawn(command.args(arguments).stdout(std::process::Stdio::piped()))
+    }
+}
+
 fn extract(archive: &Archive, base: &Base, directory: &Path, progress: Progress<'_>) -> Result {
     let count = |bytes| {
         progress(&format!(

@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 use std::io::{Read, Write};
 use std::net::ToSocketAddrs;
 use std::os::unix::net::UnixStream;
+use std::path::Path;
 use std::time::{Duration, Instant};
 
 use quorate_core::api::admin::{LocalView, Request, Response};
@@ -15,7 +16,7 @@ use quorate_node::remote::client::RemoteStream;
 use quorate_status::unrecorded;
 
 use crate::cib_file::{self, CibFile};
-use crate::context::Context;
+use crate::context::{Context, Remote};
 use crate::error::{Error, ErrorCode, Exit, Result};
 
 /// Longest response that a client accepts.
@@ -73,14 +74,24 @@ impl Client {
             let stream = Stream::File(file, VecDeque::new());
             return Ok(Self { stream });
         }
-        if let Some((address, file)) = &context.remote {
-            return Self::connect_remote(address, file);
+        match &context.remote {
+            Some(Remote::Network {
+                address,
+                credentials,
+            }) => return Self::connect_remote(address, credentials),
+            Some(Remote::Site(relay)) => return relay.connect().map(Self::over),
+            None => {}
         }
         let stream = UnixStream::connect(&context.socket).map_err(|e| {
             let socket = context.socket.display();
+            let is_node = context.socket != Path::new(crate::context::SOCKET) || Path::new("/etc/quorate/node.toml").exists();
+            let site_file = site_file_here().filter(|_| !is_node);
             let help = match e.kind() {
                 std::io::ErrorKind::PermissionDenied => {
                     "run the command as root or as a member of the group `quorate`".to_owned()
+                }
+                _ if site_file.is_some() => {
+                    format!("this machine is no node; to operate the site from here, add `--site {}`, or set QUORATE_SITE", quorate_shell::word(&site_file.unwrap_or_default()))
                 }
                 _ => "start the daemon with `systemctl start quorate`; `journalctl -u quorate` shows why it exited"
                     .to_owned(),
@@ -91,6 +102,14 @@ impl Client {
         Ok(Self {
             stream: Stream::Local(stream),
         })
+    }
+
+    /// Uses a connection to a daemon's socket.
+    #[must_use]
+    pub fn over(stream: UnixStream) -> Self {
+        Self {
+            stream: Stream::Local(stream),
+        }
     }
 
     fn connect_remote(address: &str, file: &std::path::Path) -> Result<Self> {
@@ -211,6 +230,20 @@ impl Client {
             )
         })
     }
+}
+
+/// The name of a site file in the working directory. `blueprint` writes its secrets beside it.
+fn site_file_here() -> Option<String> {
+    let names = std::fs::read_dir(".")
+        .ok()?
+        .take(1000)
+        .filter_map(|entry| entry.ok()?.file_name().into_string().ok());
+    let of_secrets =
+        names.filter_map(|name| Some(format!("{}.toml", name.strip_suffix(".secrets.toml")?)));
+    ["site.toml".to_owned()]
+        .into_iter()
+        .chain(of_secrets)
+        .find(|name| Path::new(name).is_file())
 }
 
 /// Asks the daemon of this host for the state.

@@ -1,7 +1,9 @@
 //! How a command runs: which daemon it asks, whether it prompts, and how it prints.
 
 use std::io::IsTerminal;
+use std::os::unix::net::UnixStream;
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use crate::error::{Error, ErrorCode, Exit};
 
@@ -17,8 +19,32 @@ pub struct Context {
     pub socket: PathBuf,
     /// Do not ask.
     pub yes: bool,
-    /// A node elsewhere, and the file that says who asks it.
-    pub remote: Option<(String, PathBuf)>,
+    /// The way to a daemon elsewhere, in the place of the socket.
+    pub remote: Option<Remote>,
+}
+
+/// How a daemon on another host is reached.
+#[derive(Debug, Clone)]
+pub enum Remote {
+    /// At its port.
+    Network {
+        /// Its host, and optionally its port.
+        address: String,
+        /// The file that says who asks.
+        credentials: PathBuf,
+    },
+    /// Through the remote shell of a site.
+    Site(Arc<dyn Relay>),
+}
+
+/// The remote shell of a site.
+pub trait Relay: std::fmt::Debug + Send + Sync {
+    /// A connection to the socket of one of its daemons.
+    fn connect(&self) -> Result<UnixStream, Error>;
+    /// The local command that runs `command` as root on a node.
+    fn words(&self, node: &str, command: &[&str]) -> Vec<String>;
+    /// The options with which another process of this program reaches the same site.
+    fn options(&self) -> Vec<String>;
 }
 
 impl Context {

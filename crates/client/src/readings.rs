@@ -4,11 +4,14 @@ use std::time::Duration;
 
 use quorate_probe::haproxy;
 use quorate_probe::rabbitmq::Status;
+use quorate_status::database::Graphs;
 use quorate_status::site::{self, Alarm, Readings, Sources};
 
 use crate::configure::Current;
 use crate::context::Context;
 
+/// Where `quorate watch` keeps the graphs of the database.
+pub const GRAPHS_FILE: &str = "/var/lib/quorate-watch/graphs.json";
 const LIMIT: Duration = Duration::from_secs(2);
 
 /// What can be read from here. A remote client can read nothing.
@@ -60,4 +63,48 @@ fn alarms() -> Result<Vec<Alarm>, String> {
             kind: kind.to_owned(),
         })
         .collect())
+}
+
+/// A session as the cluster stores it.
+pub fn busy_session(
+    session: quorate_mariadb::activity::Session,
+) -> quorate_core::api::database::BusySession {
+    let quorate_mariadb::activity::Session {
+        id,
+        user,
+        client,
+        database,
+        seconds,
+        state,
+        statement,
+        waits_for,
+    } = session;
+    quorate_core::api::database::BusySession {
+        id,
+        user,
+        client,
+        database,
+        seconds,
+        state,
+        statement,
+        waits_for,
+    }
+}
+
+/// The graphs that the node with the daemon has kept. `None` if this process cannot read that node's files.
+pub fn graphs(context: &Context, node: &str) -> Option<Graphs> {
+    let bytes = match &context.remote {
+        None => std::fs::read(GRAPHS_FILE).ok()?,
+        Some(crate::context::Remote::Site(relay)) => {
+            let words = relay.words(node, &["cat", GRAPHS_FILE]);
+            std::process::Command::new(words.first()?)
+                .args(&words[1..])
+                .stdin(std::process::Stdio::null())
+                .output()
+                .ok()?
+                .stdout
+        }
+        Some(crate::context::Remote::Network { .. }) => return None,
+    };
+    serde_json::from_slice(&bytes).ok()
 }

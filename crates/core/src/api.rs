@@ -8,6 +8,8 @@ pub mod evidence;
 pub mod guard;
 pub mod members;
 pub mod message;
+pub mod network;
+pub mod notice;
 pub mod plan;
 pub mod promise;
 pub mod reason;

@@ -43,9 +43,15 @@ fault_restore-state() {
 fault_block() {
     local rules="iif != lo tcp dport $1 drop; iif != lo tcp sport $1 drop"
     [ "$1" != address ] || rules="iif != lo ip daddr ${address:?} drop"
-    nft "table inet fault_$1 { chain input { type filter hook input priority -10; $rules; }; }"
+    nft "table inet fault_$1 { chain arriving { type filter hook prerouting priority -150; $rules; }; }"
 }
 repair_block() { nft "table inet fault_$1; delete table inet fault_$1"; }
+
+fault_firewall() {
+    nft 'table inet fault_firewall { chain input { type filter hook input priority 0
+        iifname != service accept; ct state established,related accept; tcp dport 22 accept; meta l4proto { icmp, ipv6-icmp } accept; drop; }; }'
+}
+repair_firewall() { nft 'table inet fault_firewall; delete table inet fault_firewall'; }
 
 # Two halves are more specific than the network's own route.
 bmc_routes() { for half in 0 128; do ip route "$1" blackhole "$(ip -o -4 address show bmc | grep -oP 'inet \K\d+\.\d+\.\d+').$half/25"; done; }
@@ -64,6 +70,21 @@ repair_fill() {
     rm -f "$1/.filler"
     [ "$(stat -fc %T "$1")" != tmpfs ] || mount -o remount,size=10% "$(df --output=target "$1" | tail -1)"
 }
+
+fault_use-inodes() {
+    [ "$(df --output=iavail "$1" | tail -1)" -lt 2000000 ] || { echo "$1 is not on a disk of the lab" >&2; return 1; }
+    mkdir "$1/.inodes" && cd "$1/.inodes" && perl -e 'for (1..2e6) { open(my $file, ">", $_) or last }'
+}
+repair_use-inodes() { rm -rf "$1/.inodes"; }
+
+# The crash empties the buffer pool, which would hide the page.
+fault_damage-page() {
+    local file
+    file=$(find /var/lib/mysql -name '*.ibd' ! -path '*/mysql/mysql/*' -printf '%s %p\n' | sort -n | tail -1 | cut -d' ' -f2-)
+    signal STOP mariadbd && head -c 512 /dev/urandom | dd of="$file" bs=512 seek=$((3 * 32 + 8)) conv=notrunc,fsync status=none && signal KILL mariadbd
+}
+repair_damage-page() { timeout 60 sh -c 'until mariadb -e "DO 1"; do sleep 1; done; mariadb-check --all-databases' >/dev/null 2>&1; }
+fault_delete-logs() { rm /var/lib/mysql/binlog.[0-9]* && signal KILL mariadbd; }
 
 fault_read-only() { mount -o bind,ro "$1/" "$1/" && touch /dev/shm/fault-mounted; }
 repair_read-only() { rm /dev/shm/fault-mounted && mount -o remount,bind,rw "$1/" && umount -l "$1/"; }

@@ -58,3 +58,12 @@ yields() {
 
 # leads SERVER: whether it leads. Any other leader yields.
 leads() { [ "$(leader)" = "$1" ] || { yields && false; }; }
+
+# Loads a profile of AppArmor with what a server needs as its package sets it up.
+confine_mariadb() {
+    printf '%s\n' 'include <tunables/global>' 'profile mariadbd /usr/sbin/mariadbd flags=(attach_disconnected) {' \
+        'include <abstractions/base>' 'include <abstractions/nameservice>' 'include <abstractions/user-tmp>' 'include <abstractions/openssl>' \
+        'capability,' '/usr/sbin/mariadbd mr,' '/ r,' '/{etc/mysql,usr/share,proc,sys}/{,**} r,' '/etc/hosts.* r,' '/proc/*/task/*/comm rw,' \
+        '/{var/lib/mysql,var/log/mysql,run/mysqld}/{,**} rwk,' 'include if exists <local/mariadbd>' '}' >/etc/apparmor.d/mariadbd &&
+        apparmor_parser -r /etc/apparmor.d/mariadbd
+}

@@ -5,6 +5,7 @@ judge.py ADDRESS drain              consumes them, and prints their numbers
 judge.py ADDRESS tokens PAUSE_S     prints a number for each token that is issued and validated
 judge.py ADDRESS nova PAUSE_S       prints a number whenever Nova's API, a conductor and a scheduler answer
 
+ADDRESS can be a list with commas, of which the next is used after an error. PORT_OFFSET is added to each port.
 It runs in the directory with the site's files. Errors are lines that are not numbers.
 """
 
@@ -22,9 +23,10 @@ from typing import Any, Callable
 
 import pika
 
-ADDRESS = sys.argv[1]
+ADDRESSES = sys.argv[1].split(",")
+OFFSET = int(os.environ.get("PORT_OFFSET", "0"))
 ADMIN: dict[str, Any] = {"name": "admin", "domain": {"id": "default"}}
-TOKENS = "5000/v3/auth/tokens"
+TOKENS = f"{5000 + OFFSET}/v3/auth/tokens"
 QUEUE = "judge"
 LIMIT_S = 10
 SECRETS: dict[str, str] = {}
@@ -44,11 +46,11 @@ def tls() -> ssl.SSLContext | None:
 def channel() -> Any:
     context = tls()
     parameters = pika.ConnectionParameters(
-        host=ADDRESS,
-        port=5671 if context else 5672,
+        host=ADDRESSES[0],
+        port=(5671 if context else 5672) + OFFSET,
         virtual_host="openstack",
         credentials=pika.PlainCredentials("openstack", secret("rabbitmq.password")),
-        ssl_options=pika.SSLOptions(context, ADDRESS) if context else None,
+        ssl_options=pika.SSLOptions(context, ADDRESSES[0]) if context else None,
         socket_timeout=1,
         stack_timeout=4,
         blocked_connection_timeout=2,
@@ -74,7 +76,7 @@ def drain() -> None:
 
 
 def fetch(place: str, headers: dict[str, str], body: bytes | None = None) -> str:
-    host = f"[{ADDRESS}]" if ":" in ADDRESS else ADDRESS
+    host = f"[{ADDRESSES[0]}]" if ":" in ADDRESSES[0] else ADDRESSES[0]
     with urllib.request.urlopen(urllib.request.Request(f"{'https' if tls() else 'http'}://{host}:{place}", body, headers), context=tls()) as answer:
         return str(answer.headers["X-Subject-Token"])
 
@@ -92,7 +94,7 @@ def token(number: int) -> None:
 
 def nova(number: int) -> None:
     SECRETS["token"] = SECRETS.get("token") or log_in(scope={"project": ADMIN})
-    fetch("8774/v2.1/flavors", {"X-Auth-Token": SECRETS["token"]})
+    fetch(f"{8774 + OFFSET}/v2.1/flavors", {"X-Auth-Token": SECRETS["token"]})
     opened, replies = channel(), "judge-replies"
     with opened.connection:
         # Earlier releases of oslo.messaging reply through an exchange.
@@ -127,6 +129,7 @@ def repeat(request: Callable[[int], None], pause_s: float) -> None:
                 request(number)
         except Exception as error:
             SECRETS.update(known)
+            ADDRESSES.append(ADDRESSES.pop(0))
             print(f"error: {error!r}"[:200])
         signal.alarm(0)
         time.sleep(pause_s)

@@ -52,6 +52,12 @@ impl Workload {
         write_max: Duration::from_secs(3),
         ..Self::SESSION
     };
+    /// The same for servers in several zones.
+    pub const DISTANT: Self = Self {
+        connect_max: Duration::from_millis(700),
+        ..Self::SESSION
+    };
+
     /// As a patient application without a pool.
     pub const ROWS: Self = Self {
         table: "judge",

@@ -98,7 +98,9 @@ impl History {
         last.map(|(_, error)| error).unwrap_or_default()
     }
 
-    pub(crate) fn errors_since(&self, since: Instant) -> Vec<String> {
+    /// The errors of the requests that have failed since then.
+    #[must_use]
+    pub fn errors_since(&self, since: Instant) -> Vec<String> {
         let record = self.record();
         let recent = record.failures.iter().filter(|(at, _)| *at > since);
         recent.map(|(_, error)| error.clone()).collect()

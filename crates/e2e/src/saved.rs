@@ -23,6 +23,10 @@ const SOURCES: [&str; 10] = [
     "packaging/ocf",
     "packaging/systemd",
 ];
+const OF_RENTED: [&str; 2] = [
+    "crates/e2e/assets/provider.sh",
+    "crates/e2e/src/galera/rented.rs",
+];
 const DIGEST: &str = r#"find "$@" -type f ! -name '*.snap*' ! -name tests.rs -print0 | LC_ALL=C sort -z | xargs -0 sha256sum | sha256sum"#;
 
 /// Hosts of the newest Debian that have only sshd. `QUORATE_LAB_DISTRIBUTION` selects another release.
@@ -72,6 +76,7 @@ pub(crate) fn restore(
 ) -> Result<Lab, LabError> {
     let digest = run(command(["sh", "-c", DIGEST, "sh"])
         .args(SOURCES)
+        .args(OF_RENTED.iter().filter(|_| name.starts_with("rented")))
         .current_dir(workspace()))?;
     // A released program builds a site of its own, which never changes.
     let release = crate::releases::Release::of(program).map(|it| it.commit);

@@ -23,6 +23,51 @@ pub struct Workstation {
     distribution: Option<Distribution>,
 }
 
+/// Where clients connect: at the virtual address, or else at the load balancer in the lab's own network.
+#[derive(Debug, Clone)]
+pub struct WayIn {
+    /// The address.
+    pub address: String,
+    /// It leads to the servers' entrances.
+    pub is_balancer: bool,
+}
+
+impl WayIn {
+    /// What an entrance adds to a service's port.
+    pub const ENTRANCE_OFFSET: u16 = 20_000;
+
+    /// That of the site file in a directory.
+    pub(crate) fn of(directory: &Path) -> Self {
+        let text = fs::read_to_string(directory.join("site.toml")).unwrap_or_default();
+        let stated = text
+            .lines()
+            .find_map(|line| line.strip_prefix("address = ")?.split('"').nth(1));
+        let is_balancer = stated.is_none() && text.contains("\n[entrances]");
+        let address = stated
+            .unwrap_or(if is_balancer {
+                LAB_ADDRESS
+            } else {
+                VIRTUAL_ADDRESS
+            })
+            .to_owned();
+        Self {
+            address,
+            is_balancer,
+        }
+    }
+
+    /// Where it has the service with this usual port.
+    #[must_use]
+    pub fn port(&self, usual: u16) -> u16 {
+        usual
+            + if self.is_balancer {
+                Self::ENTRANCE_OFFSET
+            } else {
+                0
+            }
+    }
+}
+
 /// The clients are modules of the distribution's own Python.
 pub(crate) const PYTHON: &str = "/usr/bin/python3";
 
@@ -175,6 +220,7 @@ impl Workstation {
         let mut command = command(["nsenter"]);
         command.arg(format!("--net={}", self.namespace.display()));
         command.args(words).current_dir(&self.directory);
+        command.env("XDG_STATE_HOME", self.directory.join("state"));
         command
     }
 
@@ -279,6 +325,12 @@ impl Workstation {
             "--bmc-password-file",
             "bmc-password",
         ]))?;
+        self.fit_to_lab()?;
+        self.edit("site.toml", "lanplus = true", "lanplus = true, cipher = 3")
+    }
+
+    /// Adapts a blueprint's clients, sizes and distribution.
+    pub(crate) fn fit_to_lab(&self) -> Result<(), LabError> {
         self.admit_clients()?;
         // The hosts share one machine. An earlier release's blueprint has no [sizes].
         self.write(
@@ -295,7 +347,7 @@ impl Workstation {
             let text = self.read("site.toml")?;
             self.write("site.toml", &text.replace("\"auto\"", &format!("{name:?}")))?;
         }
-        self.edit("site.toml", "lanplus = true", "lanplus = true, cipher = 3")
+        Ok(())
     }
 
     /// Lets the workstation reach the database and the brokers. An earlier release's blueprint has no such setting.
@@ -348,11 +400,30 @@ impl Workstation {
     /// The virtual address in `site.toml`.
     #[must_use]
     pub fn virtual_address(&self) -> String {
-        let text = self.read("site.toml").unwrap_or_default();
-        let address = text
-            .lines()
-            .find_map(|it| it.strip_prefix("address = ")?.split('"').nth(1));
-        address.unwrap_or(VIRTUAL_ADDRESS).to_owned()
+        self.way_in().address
+    }
+
+    /// Where the clients of `site.toml` connect.
+    #[must_use]
+    pub fn way_in(&self) -> WayIn {
+        WayIn::of(&self.directory)
+    }
+
+    /// Runs bash here, with the operator's program as `quorate`. Returns its output.
+    pub fn shell(
+        &self,
+        line: &str,
+        variables: &std::collections::BTreeMap<String, String>,
+    ) -> Result<String, LabError> {
+        let script = format!(
+            "quorate() {{ \"$program\" \"$@\"; }}\n{}\n{line}",
+            include_str!("../assets/host.sh")
+        );
+        let mut command = self.command(["timeout", "1800", "bash", "-c", &script]);
+        run(command
+            .envs(variables)
+            .env("program", &self.program)
+            .env("address", self.way_in().address))
     }
 
     /// A value from the site's secrets file, as `quorate` generated it.

@@ -4,6 +4,7 @@ mod applications;
 mod client;
 mod clients;
 mod common;
+mod connector;
 mod database_site;
 mod first_site;
 mod galera;

@@ -1,7 +1,7 @@
 //! All members' records, with what Quorate knows about their hosts.
 
 use crate::confirmation::ConfirmedView;
-use crate::health::Health;
+use crate::health::{Health, Kind};
 use crate::record::{Bound, History, Phase, Record};
 
 /// The state of a member's host.
@@ -66,6 +66,13 @@ impl Member {
     #[must_use]
     pub fn is_fenced(&self) -> bool {
         self.host == Host::Fenced
+    }
+
+    /// It waits for its turn, and nothing on its host keeps it out.
+    pub(crate) fn wants_to_join(&self) -> bool {
+        self.phase() == Phase::Waiting
+            && self.is_managed
+            && self.health.find(Kind::BadNetwork).is_none()
     }
 
     /// It is an up-to-date server on a host that responds.

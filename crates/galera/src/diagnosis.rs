@@ -20,6 +20,8 @@ const RETRY_GAP_MS: u64 = 3_000;
 const CRAWL_COMMITS_MAX: i64 = 2;
 /// InnoDB extends its files by 4 MiB, and needs 12 MiB for its temporary file at each start.
 const FULL_BYTES: u64 = 24 << 20;
+/// A table needs two, and a start or a new binary log a few more.
+const INODES_MIN: u64 = 16;
 /// A disk with more free space than this is never nearly full.
 const LOW_BYTES_MAX: u64 = 20 << 30;
 
@@ -94,6 +96,8 @@ pub struct Disk {
     pub directory: String,
     /// The free bytes for the server's user and all bytes, if they are known.
     pub space: Option<(u64, u64)>,
+    /// The free inodes, if the file system limits them.
+    pub free_inodes: Option<u64>,
     /// How the last test write has failed.
     pub error: Option<String>,
     /// A file of the running server that no longer exists.
@@ -115,6 +119,7 @@ impl Disk {
                 .as_ref()
                 .map(|it| Symptom::new(Kind::FilesLost, it)),
             (Some((free, _)), _) if free < FULL_BYTES => here(Kind::DiskFull),
+            _ if self.free_inodes.is_some_and(|free| free < INODES_MIN) => here(Kind::NoInodes),
             (_, Some(error)) => Some(Symptom::new(
                 Kind::DiskFailing,
                 format!("{}: {error}", self.directory),
@@ -147,6 +152,12 @@ pub struct Findings {
 }
 
 impl Findings {
+    /// Adds a symptom that was found elsewhere.
+    pub fn add(&mut self, symptom: Symptom, lasted_ms: u64) {
+        self.symptoms.push((symptom, lasted_ms));
+        self.symptoms.sort_by_key(|(symptom, _)| symptom.kind);
+    }
+
     /// For how long the server has had this symptom.
     #[must_use]
     pub fn lasted_ms(&self, kind: Kind) -> Option<u64> {

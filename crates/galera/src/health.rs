@@ -41,6 +41,12 @@ pub struct Symptom {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Kind {
+    /// Its host is to blame for a bad service network.
+    BadNetwork,
+    /// Clients were not served, so its host lets another one try.
+    Withdrawn,
+    /// The data disk has no inodes left.
+    NoInodes,
     /// The data disk has no space left.
     DiskFull,
     /// A write to the data disk has failed.
@@ -49,6 +55,8 @@ pub enum Kind {
     DiskHung,
     /// Its data or its socket was deleted while it runs.
     FilesLost,
+    /// A file of its data is corrupt.
+    Damaged,
     /// A setting makes the server refuse clients or writes.
     Refusing,
     /// It does not answer queries.
@@ -88,7 +96,14 @@ impl Kind {
     pub fn is_certain(self) -> bool {
         matches!(
             self,
-            Self::DiskFull | Self::DiskFailing | Self::FilesLost | Self::Refusing
+            Self::BadNetwork
+                | Self::Withdrawn
+                | Self::NoInodes
+                | Self::DiskFull
+                | Self::DiskFailing
+                | Self::FilesLost
+                | Self::Damaged
+                | Self::Refusing
         )
     }
 
@@ -137,6 +152,8 @@ impl Health {
     #[must_use]
     pub fn is_readable(&self) -> bool {
         [
+            Kind::BadNetwork,
+            Kind::NoInodes,
             Kind::DiskFull,
             Kind::DiskFailing,
             Kind::DiskHung,
@@ -144,6 +161,12 @@ impl Health {
         ]
         .into_iter()
         .all(|it| self.find(it).is_none())
+    }
+
+    /// Whether its data can be read, and is not known to be corrupt.
+    #[must_use]
+    pub fn is_sound(&self) -> bool {
+        self.is_readable() && self.find(Kind::Damaged).is_none()
     }
 
     /// The first reason why the server cannot take writes.

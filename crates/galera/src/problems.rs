@@ -29,6 +29,26 @@ impl Symptom {
                 format!("the disk of {detail} on {node} is full"),
                 fix!("free space on {node}"),
             ),
+            Kind::BadNetwork => (
+                Code::ServiceNetworkBad,
+                format!("the service network of {node} is bad"),
+                Fix::default(),
+            ),
+            Kind::Withdrawn => (
+                Code::AddressUnreachable,
+                format!("clients were not served while {node} had the address or the writer"),
+                Fix::default(),
+            ),
+            Kind::NoInodes => (
+                Code::GaleraDiskFull,
+                format!("the disk of {detail} on {node} has no free inodes"),
+                fix!("delete files on {node}; {} shows where they are", Inspect "du --inodes -x -d 3 /" on node),
+            ),
+            Kind::Damaged => (
+                Code::GaleraDataDamaged,
+                format!("the data on {node} is damaged: {detail}"),
+                fix!("check the disk and {}; the data is replaced if another server is sound, and {node} has room to keep its files; if it is the last copy, restore the table from a backup", Inspect "dmesg" on node),
+            ),
             Kind::DiskLow => (
                 Code::GaleraDiskLow,
                 format!(
@@ -126,7 +146,9 @@ impl Symptom {
             Kind::Restarting => (
                 Code::GaleraRestarting,
                 format!("the member on {node} has failed, and is started again: {detail}"),
-                fix!("correct the cause; the pause between attempts grows to 60 s"),
+                fix!(
+                    "correct the cause, unless that is in its files, which are replaced if another server is sound; the pause between attempts grows to 60 s"
+                ),
             ),
             Kind::CannotEvict => (
                 Code::GaleraCannotEvict,
@@ -210,6 +232,10 @@ impl Cluster {
                 let mut writer = self.writer.iter().filter_map(|name| self.member(name));
                 writer.any(|it| reports(it, Kind::SchemaChange))
             }
+            // The host's own report has these.
+            Kind::BadNetwork | Kind::Withdrawn => true,
+            // It names the table that holds up the applier.
+            Kind::Behind if !symptom.detail.is_empty() => false,
             Kind::Restarting => member.is_standby || !member.is_managed,
             // These are effects of any other impairment.
             Kind::Silent | Kind::Stalled | Kind::Behind | Kind::Unreachable => {
@@ -219,6 +245,9 @@ impl Cluster {
         };
         let problem = |symptom: &Symptom| {
             let mut problem = symptom.problem(&member.name);
+            if symptom.kind == Kind::Damaged {
+                return problem;
+            }
             let stops_writes = match symptom.kind {
                 Kind::FlowControl | Kind::Throttled | Kind::SchemaChange => true,
                 kind => is_writer && (kind.impairs() || kind == Kind::ConnectionsFull),
@@ -257,10 +286,19 @@ impl Cluster {
         let (state, fix) = match member.phase() {
             _ if member.host != Host::Online => ("is offline", fix!("bring {name} back")),
             Phase::Synced | Phase::Donor => return None,
+            _ if self.has_bad_network(name) => {
+                ("is kept out", fix!("repair the service network of {name}"))
+            }
             Phase::Arbitrating if serving.any(|it| it.record.view.contains(name)) => return None,
             Phase::Arbitrating | Phase::NonPrimary => (
                 "is outside the primary component",
-                fix!("{log}, and that TCP port 4567 is open between the members"),
+                match member.record.term {
+                    // It has never been a member.
+                    0 => fix!(
+                        "if this lasts, {log}, and that TCP port 4567 is open between the members"
+                    ),
+                    _ => fix!("it rejoins by itself; if this lasts, {log}"),
+                },
             ),
             Phase::Stopped if member.is_standby => (
                 "is in standby",

@@ -27,7 +27,7 @@ const PAUSE_MS_MAX: u64 = 2_000;
 /// What a full state transfer is assumed to need: this time, and one more millisecond for so many bytes.
 const COPY_MS_MIN: u64 = 30_000;
 const COPIED_BYTES_A_MS: u64 = 50_000;
-/// By then the other servers have reported whether their files were deleted too.
+/// By then the other servers have reported whether their files were deleted or damaged too.
 const FILES_LOST_MS: u64 = 5_000;
 
 /// The resource's timeouts.
@@ -96,6 +96,8 @@ pub struct Observation {
     pub needs_copy: bool,
     /// The size of its files. It is measured only while the server is behind.
     pub data_bytes: Option<u64>,
+    /// There is room to keep its files beside a new copy. This is measured only while they are damaged.
+    pub can_keep_files: bool,
     /// Its symptoms.
     pub findings: Findings,
 }
@@ -131,6 +133,10 @@ pub enum Step {
     ReplaceFiles,
     /// Shut it down, because its data differs from the others'. It then gets a full state transfer.
     ReplaceData,
+    /// Shut it down, and move its files aside, because they are corrupt. It then gets a full state transfer.
+    ReplaceDamaged,
+    /// Kill it, because its network holds up the others. It joins again when that is good.
+    Leave,
     /// Request a full state transfer, because it is further behind than that takes.
     RequestCopy,
     /// Kill it. The resource has failed.
@@ -185,6 +191,22 @@ impl Cluster {
             && serving.all(|server| !server.record.view.iter().any(|it| it == name))
     }
 
+    /// Whether the member's host is to blame for a bad service network.
+    #[must_use]
+    pub fn has_bad_network(&self, name: &str) -> bool {
+        self.member(name)
+            .is_some_and(|member| member.health.find(Kind::BadNetwork).is_some())
+    }
+
+    /// Whether another server is known to serve, with data that can be copied.
+    #[must_use]
+    pub fn has_sound_copy_besides(&self, name: &str) -> bool {
+        self.has_quorum
+            && self
+                .others(name)
+                .any(|server| server.is_serving() && server.health.is_sound())
+    }
+
     /// Whether the cluster may act on this member.
     #[must_use]
     pub fn is_managed(&self, name: &str) -> bool {
@@ -214,10 +236,7 @@ impl Cluster {
         if self.election().outcome == Outcome::Winner(name.to_owned()) {
             return Some(Launch::Bootstrap);
         }
-        let next = self
-            .servers
-            .iter()
-            .find(|server| server.phase() == Phase::Waiting && server.is_managed)?;
+        let next = self.servers.iter().find(|server| server.wants_to_join())?;
         let is_writer = |server: &Member| {
             self.last_writer
                 .as_ref()
@@ -225,11 +244,17 @@ impl Cluster {
         };
         (next.name == name && self.admits(name)).then(|| Launch::Join {
             discards_files: data_of(next, &self.history()) == Data::Diverged,
-            donors: self
-                .serving(name)
-                .filter(|it| !is_writer(it))
-                .map(|it| it.name.clone())
-                .collect(),
+            donors: {
+                let sound = self.serving(name).filter(|server| server.health.is_sound());
+                // Galera would choose among all, so the writer is named if a damaged server could be chosen instead.
+                let spares_writer = sound.clone().count() == self.serving(name).count();
+                let (writer, others): (Vec<_>, Vec<_>) =
+                    sound.partition(|server| is_writer(server));
+                let all = others
+                    .into_iter()
+                    .chain(writer.into_iter().filter(|_| !spares_writer));
+                all.map(|server| server.name.clone()).collect()
+            },
         })
     }
 
@@ -238,15 +263,19 @@ impl Cluster {
     pub fn needs_arbitrator(&self, name: &str, started_in: Option<u64>) -> bool {
         match started_in {
             _ if !self.is_managed(name) => started_in.is_some(),
+            // A single server may need its vote.
+            _ if self.has_bad_network(name)
+                && (started_in.is_none() || self.serving(name).count() >= 2) =>
+            {
+                false
+            }
             Some(epoch) => {
                 epoch == self.history().epoch
                     && self.servers.iter().any(|it| it.phase().is_running())
             }
             // Members that join at the same time can pause all writes for the suspect timeout.
             None => {
-                let is_joining = |it: &Member| {
-                    it.phase() == Phase::Joining || it.phase() == Phase::Waiting && it.is_managed
-                };
+                let is_joining = |it: &Member| it.phase() == Phase::Joining || it.wants_to_join();
                 self.has_quorum && self.admits(name) && !self.servers.iter().any(is_joining)
             }
         }
@@ -262,6 +291,9 @@ impl Cluster {
                 Some(step @ Step::ForgetEvictions) if is_serving => step,
                 _ => Step::Continue,
             };
+        }
+        if self.has_bad_network(name) && self.has_sound_copy_besides(name) {
+            return Step::Leave;
         }
         if let Some(step) = self.step_when_stuck(name, server, limits) {
             return step;
@@ -371,6 +403,10 @@ impl Cluster {
         let is_spare = self.is_spare(name);
         if is_spare && server.needs_copy {
             return Some(Step::ReplaceData);
+        }
+        let damaged_ms = server.findings.lasted_ms(Kind::Damaged);
+        if is_spare && server.can_keep_files && damaged_ms >= Some(FILES_LOST_MS) {
+            return Some(Step::ReplaceDamaged);
         }
         (is_spare && server.findings.lasted_ms(Kind::FilesLost)? >= FILES_LOST_MS)
             .then_some(Step::ReplaceFiles)

@@ -3,6 +3,8 @@
 #![forbid(unsafe_code)]
 
 pub mod account;
+pub mod activity;
+pub mod alter;
 mod connection;
 pub mod definers;
 pub mod engines;

@@ -88,6 +88,52 @@ pub fn first_name(text: &str) -> String {
         .collect()
 }
 
+/// The form of a statement: its values are `?`, a list of them is one, and its comments are left out. Only its beginning is read.
+#[must_use]
+pub fn form(statement: &str, bytes_max: usize) -> String {
+    let (mut shown, mut ends_with_list) = (String::new(), false);
+    for token in tokens(statement) {
+        let is_comment = token.starts_with("/*") && !token.ends_with('!')
+            || token.starts_with('#')
+            || token.starts_with("-- ");
+        // A string in double quotes can be a name, but that is not known here.
+        let is_value = token.starts_with(['\'', '"', '?'])
+            || token.starts_with(|c: char| c.is_ascii_digit() || c == '.')
+                && !token[1..].starts_with(|c: char| token.starts_with('.') && !c.is_ascii_digit())
+                && token != ".";
+        match token {
+            _ if is_comment
+                || token.trim().is_empty()
+                || token.contains(char::is_control) && !is_value =>
+            {
+                shown.extend((!shown.is_empty() && !shown.ends_with(' ')).then_some(' '));
+            }
+            _ if is_value => shown.push('?'),
+            _ => shown += token,
+        }
+        for repeated in ["?, ?", "?,?", "??", "(?), (?)", "(?),(?)"] {
+            if shown.ends_with(repeated) {
+                shown.truncate(
+                    shown.len() - repeated.len() + if repeated.starts_with('(') { 3 } else { 1 },
+                );
+                ends_with_list = repeated.starts_with('(');
+            }
+        }
+        // Where a string with a backslash before a quote ends depends on the session's mode.
+        if shown.len() > bytes_max
+            || is_value && (token.contains("\\'") || token.contains("\\\""))
+            || ends_with_list
+        {
+            return shown
+                .chars()
+                .take(bytes_max)
+                .chain(" ...".chars())
+                .collect();
+        }
+    }
+    shown.trim_end().to_owned()
+}
+
 /// A statement, or its beginning, without the content of its strings. Any of them may be a password or a key.
 #[must_use]
 pub fn redacted(statement: &str) -> String {
@@ -107,6 +153,24 @@ pub fn redacted(statement: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_form_has_no_value() {
+        for (statement, expected) in [
+            (
+                "SELECT t1.a,\n `b`.c FROM t1 /* who */ WHERE pin = 4711 AND n IN (1, 2.5, .5, 0x1f, 'x''y') AND m = \"s\"",
+                "SELECT t1.a, `b`.c FROM t1 WHERE pin = ? AND n IN (?) AND m = ?",
+            ),
+            (
+                "INSERT INTO t VALUES (1, 'a'), (2, 'b'), (3, 'c')",
+                "INSERT INTO t VALUES (?) ...",
+            ),
+            (r"DO 'a\', 'secret'", "DO ? ..."),
+            ("DO 'cut off", "DO ?"),
+        ] {
+            assert_eq!(form(statement, 200), expected);
+        }
+    }
 
     #[test]
     fn no_part_of_a_string_is_shown() {

@@ -1,6 +1,6 @@
 //! Which resources fail over when a lost node's lease has ended, without waiting for its fencing (`requires=lease`).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use crate::cib::{AttributeSet, Configuration, Primitive, Resource, SetKind};
@@ -26,17 +26,48 @@ pub enum Unfit {
     Uses(&'static str),
     /// Its address is not one literal IP address.
     Address,
+    /// Its `lease-listeners` are under a rule, or have a word that is neither a port nor a loopback address.
+    Listeners,
+}
+
+/// Where every node that runs a resource takes clients. Unlike an address that moves, each node has its own.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Listeners {
+    /// TCP ports, at all addresses of the node.
+    pub ports: BTreeSet<u16>,
+    /// Loopback addresses.
+    pub addresses: BTreeSet<IpAddr>,
 }
 
 /// The primitives with `requires=lease`, each with the address that its holder may use only under the lease.
 #[must_use]
 pub fn requested(configuration: &Configuration) -> BTreeMap<&str, Result<Option<IpAddr>, Unfit>> {
+    let address = |member: &Member<'_>| member.listeners().and_then(|_| member.address());
+    members(configuration)
+        .iter()
+        .map(|member| (member.primitive.id.as_str(), address(member)))
+        .collect()
+}
+
+/// The listeners of the covered primitives that have any.
+#[must_use]
+pub fn listeners(configuration: &Configuration) -> BTreeMap<&str, Listeners> {
+    let covered = members(configuration)
+        .into_iter()
+        .filter(|member| member.address().is_ok());
+    covered
+        .filter_map(|member| Some((member.primitive.id.as_str(), member.listeners().ok()?)))
+        .filter(|(_, listeners)| *listeners != Listeners::default())
+        .collect()
+}
+
+fn members(configuration: &Configuration) -> Vec<Member<'_>> {
     let templates = configuration.resources.iter().filter_map(|it| match it {
         Resource::Template(template) => Some((template.id.as_str(), template)),
         _ => None,
     });
     let templates = BTreeMap::from_iter(templates);
-    let mut found = BTreeMap::new();
+    let mut found = Vec::new();
     for resource in &configuration.resources {
         for primitive in resource.primitives() {
             let template = primitive
@@ -51,7 +82,7 @@ pub fn requested(configuration: &Configuration) -> BTreeMap<&str, Result<Option<
                 template,
             };
             if member.asks_for_lease() {
-                found.insert(primitive.id.as_str(), member.address());
+                found.push(member);
             }
         }
     }
@@ -113,6 +144,26 @@ impl<'c> Member<'c> {
                 .is_some_and(|it| it.eq_ignore_ascii_case("lease"))
     }
 
+    fn listeners(&self) -> Result<Listeners, Unfit> {
+        const NAME: &str = "lease-listeners";
+        let mut all = Listeners::default();
+        if self.values(SetKind::Meta, NAME).is_empty() {
+            return Ok(all);
+        }
+        for word in self
+            .fixed(SetKind::Meta, NAME)
+            .ok_or(Unfit::Listeners)?
+            .split_whitespace()
+        {
+            match (word.parse(), word.parse::<IpAddr>()) {
+                (Ok(port @ 1..), _) => all.ports.insert(port),
+                (_, Ok(address)) if address.is_loopback() => all.addresses.insert(address),
+                _ => return Err(Unfit::Listeners),
+            };
+        }
+        Ok(all)
+    }
+
     fn address(&self) -> Result<Option<IpAddr>, Unfit> {
         if matches!(self.resource, Resource::Clone(clone) if clone.is_master_element) {
             return Err(Unfit::Uses("promotable"));
@@ -146,7 +197,7 @@ mod tests {
 
     #[test]
     fn a_lease_covers_only_what_is_certain() {
-        let text = "
+        let text = r#"
 primitive plain ocf:heartbeat:Dummy
 primitive member ocf:heartbeat:Dummy
 clone members member meta requires=lease
@@ -156,8 +207,11 @@ primitive ruled ocf:heartbeat:IPaddr2 params 2: rule #uname eq a ip=192.0.2.2 pa
 primitive routed ocf:local:route meta requires=lease lease-address=192.0.2.4
 primitive drbd ocf:linbit:drbd meta requires=lease
 clone disks drbd meta promotable=true
+primitive proxy systemd:proxy meta requires=lease lease-listeners="80 127.0.0.2"
+clone proxies proxy
+primitive public systemd:public meta requires=lease lease-listeners=192.0.2.5
 primitive bmc stonith:fence_ipmilan meta requires=lease
-";
+"#;
         let document = crate::crm::parse(text).0;
         let address = |last| Ok(Some(IpAddr::from([192, 0, 2, last])));
         let expected = BTreeMap::from([
@@ -166,8 +220,15 @@ primitive bmc stonith:fence_ipmilan meta requires=lease
             ("named", Err(Unfit::Address)),
             ("ruled", Err(Unfit::Address)),
             ("routed", address(4)),
+            ("proxy", Ok(None)),
+            ("public", Err(Unfit::Listeners)),
             ("drbd", Err(Unfit::Uses("promotable"))),
         ]);
         assert_eq!(requested(document.configuration()), expected);
+        let own = Listeners {
+            ports: [80].into(),
+            addresses: [[127, 0, 0, 2].into()].into(),
+        };
+        assert_eq!(listeners(document.configuration()), [("proxy", own)].into());
     }
 }

@@ -31,3 +31,6 @@ pub use native_agents::NATIVE_AGENTS;
 
 /// The node attribute that `quorate watch` sets while another host could serve the virtual address better.
 pub const UNFIT_ATTRIBUTE: &str = "address-unfit";
+
+/// The primitive of a site that runs on each server whose entrance is open.
+pub const ENTRANCE_RESOURCE: &str = "entrance";

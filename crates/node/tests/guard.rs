@@ -72,15 +72,32 @@ fn an_address_works_only_until_its_lease_ends() {
         "a renewal that was delayed has no effect"
     );
 
-    assert!(
-        Command::new("nft")
-            .arg("flush ruleset")
-            .status()
-            .unwrap()
-            .success()
-    );
-    tables.write(&lease(0)).unwrap();
-    assert_eq!(working(), [false; 2]);
+    for command in ["flush ruleset", "flush table inet quorate_lease"] {
+        assert!(Command::new("nft").arg(command).status().unwrap().success());
+        assert_eq!(working(), [true; 2]);
+        sleep(Duration::from_secs(1));
+        tables.write(&lease(0)).unwrap();
+        assert_eq!(working(), [false; 2], "after `nft {command}`");
+    }
     tables.write(&Guard::default()).unwrap();
     assert_eq!(working(), [true; 2]);
+
+    let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = listener.local_addr().unwrap();
+    let connects = || {
+        std::net::TcpStream::connect_timeout(&address, Duration::from_secs(5))
+            .map(drop)
+            .map_err(|error| error.kind())
+    };
+    let port = |ms| Guard {
+        ports: [address.port()].into(),
+        held_ports: [address.port()].into(),
+        until: clock::mono().plus(ms),
+        ..Guard::default()
+    };
+    tables.write(&port(600_000)).unwrap();
+    assert_eq!(connects(), Ok(()));
+    tables.write(&port(200)).unwrap();
+    sleep(Duration::from_millis(200));
+    assert_eq!(connects(), Err(std::io::ErrorKind::ConnectionRefused));
 }

@@ -2,6 +2,7 @@
 
 use std::fmt::{Display, Write as _};
 use std::path::{Path, PathBuf};
+use std::str::FromStr;
 use std::time::{Duration, Instant};
 
 use quorate_model::xml::escape;
@@ -183,6 +184,18 @@ impl Call {
         given.or_else(default).unwrap_or_default()
     }
 
+    pub fn parsed<T: FromStr>(&self, name: &str) -> Outcome<T> {
+        parse(name, &self.get(name))
+    }
+
+    /// A parameter with values that spaces separate.
+    pub fn words<T: FromStr>(&self, name: &str) -> Outcome<Vec<T>> {
+        self.get(name)
+            .split_whitespace()
+            .map(|word| parse(name, word))
+            .collect()
+    }
+
     pub fn path(&self, name: &str) -> PathBuf {
         self.get(name).into()
     }
@@ -204,6 +217,12 @@ impl Call {
     pub fn remaining(&self) -> Duration {
         self.deadline.saturating_duration_since(Instant::now())
     }
+}
+
+fn parse<T: FromStr>(name: &str, word: &str) -> Outcome<T> {
+    let invalid = || format!("`{name}` has the invalid value `{word}`");
+    word.parse()
+        .map_err(|_| Failure::new(Code::NotConfigured, invalid()))
 }
 
 /// A file that belongs to a resource until the host reboots.

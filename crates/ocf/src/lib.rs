@@ -8,12 +8,15 @@
 #[macro_use]
 extern crate quorate_client;
 
+mod address;
 mod call;
 pub mod clustercheck;
 pub mod connections;
 mod daemon;
 mod galera;
+mod handover;
 mod haproxy;
+mod hook;
 mod mariadb;
 pub mod my_cnf;
 mod outdated;
@@ -29,12 +32,15 @@ pub use writer::role as writer_role;
 
 use call::{Agent, Call, Code, Failure};
 
-const AGENTS: [&Agent; 5] = [
+const AGENTS: [&Agent; 8] = [
     &mariadb::AGENT,
     &galera::AGENT,
     &writer::AGENT,
     &route::AGENT,
     &connections::drain_agent::AGENT,
+    &hook::AGENT,
+    &connections::entrance::AGENT,
+    &address::AGENT,
 ];
 
 /// Runs an action and returns its OCF exit code.

@@ -10,10 +10,11 @@ use quorate_status::sections::ROUTE;
 use quorate_status::services::Reports;
 
 use super::call::{Agent, Call, Failure, Outcome, Parameter, remove_file, run_file, write_file};
-use super::daemon;
+use super::connections::shortcut;
 use super::galera::log::roster_named;
 use super::haproxy::{Section, Server};
-use super::sessions::{TRANSACTIONS_CACHED, close_unused};
+use super::{daemon, handover};
+
 use super::writer::database;
 
 /// HAProxy does not report that a session has ended.
@@ -42,7 +43,12 @@ pub const AGENT: Agent = Agent {
         Parameter(
             "drain",
             Some("1s"),
-            "How long sessions get to end before a planned change of the writer.",
+            "How long pooled sessions get to end before a planned change of the writer. New ones get twice as long.",
+        ),
+        Parameter(
+            "shortcut",
+            Some(""),
+            "A file for nft. The writer's host loads it, so that new connections go past HAProxy.",
         ),
     ]],
     reloadable: &[],
@@ -128,18 +134,34 @@ fn apply(call: &Call, writer: &str, servers: &[Server], may_change: impl Fn() ->
 
 fn start(call: &Call) -> Outcome {
     call.duration("drain")?;
-    let (state, _) = daemon::state_at_start(&call.resource)?;
+    let (state, local) = daemon::state_at_start(&call.resource)?;
     let roster = roster_named(&state, &call.get("galera"))?;
     let none = || {
         Failure::error("no writer is running; order this resource after the galera-writer resource")
     };
     let writer = roster.writer(&state).ok_or_else(none)?;
     write_file(&run_file(&call.resource, "target"), &writer)?;
-    servers(call)?.map_or(Ok(()), |servers| apply(call, &writer, &servers, || true))
+    servers(call)?.map_or(Ok(()), |servers| apply(call, &writer, &servers, || true))?;
+    set_shortcut(call, local.name == writer);
+    Ok(())
+}
+
+/// Without it, HAProxy serves the clients, so its failure is not the route's.
+fn set_shortcut(call: &Call, is_wanted: bool) {
+    let result = match call.get("shortcut").as_str() {
+        file if is_wanted && !file.is_empty() => shortcut::open(&call.resource, file.as_ref()),
+        _ => shortcut::close(&call.resource),
+    };
+    if let Err(failure) = result {
+        eprintln!(
+            "Cannot change the shortcut past HAProxy: {}",
+            failure.reason
+        );
+    }
 }
 
 /// Sessions can end by themselves only while their server works.
-fn is_serving(call: &Call, node: &str) -> bool {
+pub fn is_serving(call: &Call, node: &str) -> bool {
     daemon::state().is_ok_and(|(state, _)| {
         let roster = roster_named(&state, &call.get("galera"));
         roster.is_ok_and(|roster| roster.member(&state, node).is_serving())
@@ -170,19 +192,16 @@ fn close(call: &Call, writer: &str) -> Outcome {
     };
     if is_serving(call, writer) {
         section.drain(writer).map_err(failure(call))?;
-        let deadline = Instant::now() + call.duration("drain")?;
-        // A pool never closes its connections, so the writer's own host does that.
+        let patience = call.duration("drain")?;
+        let deadline = Instant::now() + quorate_galera::drain::limit(patience);
+        // A pool never closes its connections, so the writer's own host does that. HAProxy may still wait for clients that have lost the address.
         let is_writer = daemon::state().is_ok_and(|(_, local)| local.name == writer);
-        let mut server = database(call).and_then(Result::ok).filter(|_| is_writer);
-        while Instant::now() < deadline {
-            let limit = deadline.saturating_duration_since(Instant::now());
-            std::thread::sleep(match server.as_mut().map(|it| close_unused(it, limit)) {
-                Some(Ok(1..)) => TRANSACTIONS_CACHED,
-                // HAProxy may still wait for clients that have lost the address.
-                Some(Ok(0)) => break,
-                _ if has_sessions().map_err(failure(call))? => POLL_EVERY,
-                _ => break,
-            });
+        let server = database(call).and_then(Result::ok).filter(|_| is_writer);
+        let is_drained = server.is_some_and(|mut server| {
+            handover::drain(&call.get("galera"), &mut server, patience, &[]).is_ok()
+        });
+        while !is_drained && Instant::now() < deadline && has_sessions().map_err(failure(call))? {
+            std::thread::sleep(POLL_EVERY);
         }
     }
     section.close(writer).map_err(failure(call))?;
@@ -190,27 +209,41 @@ fn close(call: &Call, writer: &str) -> Outcome {
 }
 
 fn stop(call: &Call) -> Outcome {
+    set_shortcut(call, false);
     // A dead or hung HAProxy is no reason to fence: the former writer becomes read-only in any case.
     if let Some(Err(failure)) = target(call).map(|writer| close(call, &writer)) {
         eprintln!("{}", failure.reason);
         let _ = remove_file(&call.path("state_file"));
     }
     let _ = report(call, None);
+    handover::forget_marks(&call.get("galera"));
     remove_file(&run_file(&call.resource, "target"))
 }
 
 /// Also restores the route after HAProxy was restarted by hand, unless the resource is unmanaged.
 fn monitor(call: &Call) -> Outcome {
     let writer = target(call).ok_or_else(Failure::not_running)?;
-    let is_managed = || match daemon::state() {
-        Ok((state, local)) => is_managed_on(&standing(&state, &local), &call.resource, &local.name),
-        Err(_) => true,
+    let snapshot = daemon::state().ok();
+    let is_managed = || {
+        snapshot.as_ref().is_none_or(|(state, local)| {
+            is_managed_on(&standing(state, local), &call.resource, &local.name)
+        })
     };
+    let is_writer = snapshot
+        .as_ref()
+        .is_some_and(|(_, local)| local.name == writer);
+    if is_writer && let Some(Ok(mut server)) = database(call) {
+        handover::mark(&call.get("galera"), &mut server);
+    }
     let Some(servers) = servers(call)? else {
         return Ok(());
     };
     apply(call, &writer, &servers, is_managed)?;
     let target = servers.iter().find(|it| it.name == writer);
-    let _ = report(call, target.and_then(|it| it.down.as_deref()));
+    let down = target.and_then(|it| it.down.as_deref());
+    if is_writer && is_managed() {
+        set_shortcut(call, down.is_none());
+    }
+    let _ = report(call, down);
     Ok(())
 }

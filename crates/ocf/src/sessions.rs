@@ -12,9 +12,6 @@ use super::sql::{Database, SqlError};
 /// The plugin that shows which session holds which lock.
 pub const LOCKS_PLUGIN: &str = "metadata_lock_info";
 
-/// A little more than the time for which the server caches `information_schema.innodb_trx`.
-pub const TRANSACTIONS_CACHED: Duration = Duration::from_millis(110);
-
 /// All sessions but the caller's own, without their locks. Unlike `information_schema.processlist`, this needs no temporary file.
 pub fn list(database: &mut Database, limit: Duration) -> Result<Vec<Session>, SqlError> {
     const PROCESSLIST: &str = "SHOW PROCESSLIST";
@@ -61,26 +58,6 @@ pub fn close(
     let mut answers = (ids.into_iter()).map(|id| database.query(&format!("KILL {id}"), limit));
     let silence = answers.find(|it| matches!(it, Err(SqlError::NoAnswer(_) | SqlError::Closed(_))));
     silence.map_or(Ok(()), |answer| answer.map(drop))
-}
-
-/// Closes the remote sessions that are between two transactions, which a connection pool replaces without an error. Returns how many
-/// remote sessions are left.
-///
-/// The server renews its list of transactions only if that has not been read for [`TRANSACTIONS_CACHED`].
-pub fn close_unused(database: &mut Database, limit: Duration) -> Result<usize, SqlError> {
-    // A pool tests a connection just before it uses it, so one that was active a moment ago is left alone.
-    const REMOTE: &str = "SELECT id, command = 'Sleep' AND time_ms > 100 \
-        AND id NOT IN (SELECT trx_mysql_thread_id FROM information_schema.innodb_trx) \
-        FROM information_schema.processlist WHERE host LIKE '%:%'";
-    let remote = database.pairs(REMOTE, limit)?;
-    let (unused, used): (Vec<_>, Vec<_>) =
-        remote.iter().partition(|(_, is_unused)| *is_unused == "1");
-    close(
-        database,
-        unused.iter().filter_map(|(id, _)| id.parse().ok()),
-        limit,
-    )?;
-    Ok(used.len())
 }
 
 /// The filter for `ss` that matches the server's end of its clients' connections, from its `bind_address` and `port`. HAProxy can use

@@ -16,3 +16,4 @@ pub mod readiness;
 pub mod reboot;
 mod remote;
 pub mod ticker;
+pub mod workstation;

@@ -43,11 +43,7 @@ pub fn run(
     timeout_s: Option<u32>,
 ) -> Result<Vec<NodeName>> {
     let current = Current::fetch(context)?;
-    // A remote operator's command does not run on the node that answers it.
-    let own = match context.remote {
-        None => current.local.name.as_str(),
-        Some(_) => "",
-    };
+    let via = Via::new(via, context, &current.local.name);
     let mut nodes = match node {
         Some(node) => vec![connection::must_be_member(context, node)?],
         None => Vec::from_iter(current.state.members.keys().cloned()),
@@ -59,11 +55,11 @@ pub fn run(
         );
         return Err(Error::new(ErrorCode::NotCaughtUp, reason, help));
     }
-    nodes.sort_by_key(|node| node.0 == own);
+    nodes.sort_by_key(|node| node.0 == via.own);
 
     let reboot = Reboot {
         context,
-        via: Via { template: via, own },
+        via,
         patience: Duration::from_secs(timeout_s.unwrap_or(1800).into()),
         waits_for_transfer: timeout_s.is_none(),
     };

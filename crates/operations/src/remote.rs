@@ -3,6 +3,7 @@
 use std::io::Read;
 use std::process::{Child, Command, ExitStatus, Stdio};
 
+use quorate_client::context::{Context, Relay, Remote};
 use quorate_client::error::{Error, ErrorCode, Result};
 use quorate_shell::Transport;
 
@@ -18,17 +19,34 @@ pub(crate) struct Step {
 
 /// How scripts get onto hosts.
 pub(crate) struct Via<'a> {
-    pub template: Option<&'a str>,
+    template: Option<&'a str>,
+    relay: Option<&'a dyn Relay>,
+    /// Empty if this command runs on no node.
     pub own: &'a str,
 }
 
-impl Via<'_> {
+impl<'a> Via<'a> {
+    /// `answering` is the node whose daemon answers this command.
+    pub fn new(template: Option<&'a str>, context: &'a Context, answering: &'a str) -> Self {
+        let (relay, own) = match &context.remote {
+            None => (None, answering),
+            Some(Remote::Network { .. }) => (None, ""),
+            Some(Remote::Site(relay)) => (Some(&**relay), ""),
+        };
+        Self {
+            template,
+            relay,
+            own,
+        }
+    }
+
     /// The words of the command that runs `command` on `node`.
     fn words(&self, node: &str, command: &[&str]) -> Vec<String> {
-        let prefix = match self.template {
-            Some(template) => template,
-            None if node == self.own => "",
-            None => VIA,
+        let prefix = match (self.template, self.relay) {
+            (Some(template), _) => template,
+            (None, Some(relay)) => return relay.words(node, command),
+            (None, None) if node == self.own => "",
+            (None, None) => VIA,
         };
         Transport::Prefix(prefix.to_owned()).words(node, node, command)
     }

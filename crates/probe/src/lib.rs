@@ -2,6 +2,7 @@
 #![forbid(unsafe_code)]
 
 mod amqp;
+pub mod echo;
 pub mod haproxy;
 mod http;
 pub mod logins;

@@ -1,5 +1,6 @@
 //! What `quorate watch` does on one host. `quorate up` writes it: add fields only with a default, and rename nothing.
 
+use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
 use std::time::Duration;
@@ -33,7 +34,12 @@ pub struct Settings {
     pub renewal: Option<PathBuf>,
     /// The settings of the backups, on a host with binary logs.
     pub log_guard: Option<PathBuf>,
-    /// Absent on a witness.
+    /// This host may have no way to the clients' addresses. A probe of those counts only once it has been answered.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_outsider: bool,
+    /// Another host's address. It names the service link of a site without a virtual address.
+    pub peer: Option<IpAddr>,
+    /// Absent on a witness, and on a site without a virtual address.
     pub address: Option<Address>,
     /// This host's HAProxy.
     pub proxy: Option<Proxy>,
@@ -45,8 +51,28 @@ pub struct Settings {
     pub tracker: Option<Tracker>,
     /// This host's firewall.
     pub firewall: Option<Firewall>,
+    /// Where problems are sent.
+    pub notify: Option<Notify>,
     /// Each after those that it needs.
     pub services: Vec<Service>,
+}
+
+/// Where problems are sent. The URLs can contain secrets.
+#[derive(Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Notify {
+    /// The recipients.
+    pub mail: Vec<String>,
+    /// The sender's address.
+    pub from: Option<String>,
+    /// The mail server. Without one, `sendmail` is used.
+    pub smtp: Option<String>,
+    /// It gets each problem as JSON.
+    pub webhook: Option<String>,
+    /// It gets the form that Slack and Mattermost take.
+    pub chat: Option<String>,
+    /// It is fetched once a minute.
+    pub heartbeat: Option<String>,
 }
 
 /// The virtual address.
@@ -72,6 +98,15 @@ pub struct Database {
     /// The writer converts new tables of other engines to InnoDB, and a server whose definitions differ gets the writer's data.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub keeps_servers_equal: bool,
+    /// The hosts with HAProxy, if other clients can reach the server at this host's own address.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub proxies: Vec<IpAddr>,
+    /// Where clients connect, each as `HOST:PORT`.
+    #[serde(default)]
+    pub addresses: Vec<String>,
+    /// The same for reads.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub read_addresses: Vec<String>,
 }
 
 /// An HAProxy.
@@ -136,6 +171,9 @@ pub struct Service {
     pub instance: Option<Target>,
     /// The probe through the virtual address.
     pub at_address: Option<Target>,
+    /// The probes through the entrances, by host.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub at_entrances: BTreeMap<String, Target>,
 }
 
 /// How many instances a service needs.
@@ -152,7 +190,7 @@ pub enum Redundancy {
 }
 
 /// A request, and where it goes.
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 pub struct Target {
     /// The server.
     pub address: SocketAddr,
@@ -197,7 +235,31 @@ pub struct Queue {
     pub is_quorum: bool,
 }
 
+impl Service {
+    /// A probe at each way by which clients come in. The host is that of an entrance.
+    pub fn as_clients(&self) -> impl Iterator<Item = (Option<&str>, &Target)> {
+        let entrances = self
+            .at_entrances
+            .iter()
+            .map(|(host, target)| (Some(host.as_str()), target));
+        self.at_address
+            .iter()
+            .map(|target| (None, target))
+            .chain(entrances)
+    }
+}
+
 impl Settings {
+    /// Whether clients can come in at this host.
+    #[must_use]
+    pub fn takes_clients(&self) -> bool {
+        self.proxy.is_some()
+            || self
+                .address
+                .as_ref()
+                .is_some_and(|address| address.is_candidate)
+    }
+
     /// After how long an instance of the service that does not answer is restarted, if at all.
     #[must_use]
     pub fn restart_after_ms(&self, service: &Service) -> Option<u64> {

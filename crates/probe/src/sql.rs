@@ -11,6 +11,9 @@ const OF_THE_ACCOUNT: [u16; 7] = [1044, 1045, 1049, 1130, 1142, 1146, 4151];
 /// The server gives up before the probe does, so that no sessions pile up behind a lock.
 const LIMITS: &str = "SET lock_wait_timeout = 3, innodb_lock_wait_timeout = 3, max_statement_time = 4, wait_timeout = 10";
 
+/// A tenth of a second each, which stays within the deadline.
+const FLOW_CONTROL_POLLS: u32 = 30;
+
 pub async fn request(target: &Target, password: &str) -> Result {
     let tls = |pem: Vec<u8>| {
         SslOpts::default()
@@ -45,9 +48,32 @@ pub async fn request(target: &Target, password: &str) -> Result {
             break;
         }
     }
+    let mut answer = answer.map_err(classify);
+    if answer.is_ok() && matches!(target.request, Request::SqlWrite) {
+        answer = wait_as_a_commit(&mut connection).await;
+    }
     // Otherwise the server logs an aborted connection.
     let _ = connection.disconnect().await;
-    answer.map_err(classify)
+    answer
+}
+
+/// Flow control holds commits, and no rollback. So this waits until it has ended, or until some transaction has passed it.
+async fn wait_as_a_commit(connection: &mut Conn) -> Result {
+    const STATUS: &str = "SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_flow_control_active', 'wsrep_last_committed')";
+    let mut first = None;
+    for _ in 0..FLOW_CONTROL_POLLS {
+        let now: Vec<(String, String)> = connection.query(STATUS).await.map_err(classify)?;
+        let is_paused = now
+            .iter()
+            .any(|(_, value)| value == "true" || value == "ON");
+        if !is_paused || *first.get_or_insert_with(|| now.clone()) != now {
+            return Ok(());
+        }
+        tokio::time::sleep(std::time::Duration::from_millis(100)).await;
+    }
+    Err(Failure::Fails(
+        "commits wait, because a server holds the others in flow control".to_owned(),
+    ))
 }
 
 fn classify(error: Error) -> Failure {

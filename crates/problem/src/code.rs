@@ -83,10 +83,11 @@ codes! {
         WaitingForWatchdog = "waiting-for-watchdog", StopsHost, "No device can fence a lost node. The cluster continues when the node's watchdog must have reset it";
         LeaseEnded = "lease-ended", StopsHost, "A node is lost and not fenced. Its lease has ended, so leased resources run without it";
         UnfencingFailed = "unfencing-failed", StopsHost, "A device did not give a node its access back, so resources that require unfencing cannot start there";
+        NodeOutdated = "node-outdated", StopsHost, "A node runs from an old copy of its disk, as after the return to a snapshot. The others refuse it, because it has forgotten its votes";
         LeaseUnguarded = "lease-unguarded", Separate, "A node's kernel cannot enforce its lease, so its loss would wait for fencing";
         NoFenceDevice = "no-fence-device", Separate, "No device can fence a server. If it fails, its resources stay blocked";
         NoPowerReading = "no-power-reading", Separate, "No device can confirm that one of two nodes is off. If it fails, the other has no quorum";
-        FenceDeviceFailed = "fence-device-failed", Separate, "A fence device has failed on every node that may run it. Fencing still uses it";
+        FenceDeviceFailed = "fence-device-failed", Symptom, "A fence device has failed on every node that may run it. Fencing still uses it";
         NoEligibleNode = "no-eligible-node", Symptom, "A resource should run, and no node may run it";
         PlanBlocked = "plan-blocked", Symptom, "A resource cannot be started, stopped or recovered";
         ActionBlocked = "action-blocked", Symptom, "The same as `plan-blocked`, as the leader reports it";
@@ -123,12 +124,15 @@ codes! {
     Probes {
         ServiceNotServed = "service-not-served", Symptom, "No host gets an answer. A service that fails because the database does is not listed";
         ServicePartlyServed = "service-partly-served", Symptom, "Some hosts get no answer";
-        ServiceSlow = "service-slow", Symptom, "The latest answer at the virtual address took more than 5 s";
+        EntranceNotServed = "entrance-not-served", Symptom, "A server's entrance is open, but the other hosts get no answer there";
+        ServiceSlow =  "service-slow", Symptom, "The latest answer at the virtual address took more than 5 s";
         InstanceNotAnswering = "instance-not-answering", Symptom, "An instance is started, and fails its probe";
         ProbeRejected = "probe-rejected", Separate, "The probe's account is missing, as after a restore to a point before it existed";
         ReportMissing = "report-missing", Symptom, "A host is online, and its `quorate-watch` does not report";
         ServiceLinkDown = "service-link-down", StopsHost, "The interface that leads to the virtual address is down";
-        AddressUnreachable = "address-unreachable", Symptom, "Only the holder itself got answers at the address. This is shown for 90 s";
+        ServiceNetworkBad = "service-network-bad", StopsHost, "The service network is bad between one host and the others, and good among those. The host is left out until it is good";
+        ServicePathBad = "service-path-bad", Separate, "The service network is bad between two hosts, and neither can be blamed. Nothing moves";
+        AddressUnreachable = "address-unreachable", Symptom, "Clients were not served while a host had the address or the writer, so another host is tried. If that helps, this is shown for a minute";
         ServiceOverloaded = "service-overloaded", Separate, "Clients have been queued for 5 s, because all workers or database connections are in use. HAProxy refuses a request after 20 s with status 503, and an SQL connection after 5 s";
         BackendDown = "backend-down", Symptom, "An instance answers on its own host, and has failed an HAProxy's check for 20 s";
         TrackerHearsNothing = "tracker-hears-nothing", Symptom, "The connection tracker gets nothing from the holder of the address, as behind a second firewall";
@@ -136,7 +140,7 @@ codes! {
         SettingsInvalid = "settings-invalid", Separate, "`node.toml` is missing or invalid, so the next start of the daemon would fail. `quorate check /etc/quorate/node.toml` shows the mistake";
         FileChanged = "file-changed", Separate, "A file that `up` has written was edited or removed. `up` writes it again, and keeps a copy of the edit";
         ClockOffset = "clock-offset", Separate, "A host's clock differs from the median by more than 10 s";
-        DiskNearlyFull = "disk-nearly-full", Separate, "A file system with data, logs or backups has less than 5 % and less than 10 GiB free";
+        DiskNearlyFull = "disk-nearly-full", Separate, "A file system that a service writes to has less than 5 % and less than 10 GiB free, or less than 5 % and less than 100,000 of its inodes";
         WatchTaskFailed = "watch-task-failed", Symptom, "A periodic task fails";
     }
     Broker {
@@ -158,11 +162,12 @@ codes! {
         GaleraUnsupervised = "galera-unsupervised", Fault, "A member was started by hand. The agent never evicts a server that it has not started";
         GaleraRestarting = "galera-restarting", Symptom, "A member fails again and again. The agent pauses 4 s before the third attempt, and doubles that up to 60 s";
         GaleraRefusing = "galera-refusing", Fault, "A server refuses writes: `read_only`, `tx_read_only`, `wsrep_reject_queries` or `wsrep_desync`. The agent moves the writer at once";
-        GaleraDiskFull = "galera-disk-full", Fault, "The data disk is full. The agent moves the writer at once, and restarts a server that then fails";
+        GaleraDiskFull = "galera-disk-full", Fault, "The data disk is full, or has no free inodes. The agent moves the writer at once, and restarts a server that then fails";
         GaleraDiskFailing = "galera-disk-failing", Fault, "The data disk returns errors. The agent moves the writer at once, and restarts a server that then fails";
         GaleraDiskLow = "galera-disk-low", Separate, "The data disk has less than 10 % and less than 20 GiB free. Free space now: a server that cannot apply a transaction needs a full transfer";
         GaleraDiskHung = "galera-disk-hung", Fault, "The data disk hangs. After `commit_timeout`, the agent kills the server if the others have a majority without it, and otherwise moves the writer";
         GaleraFilesLost = "galera-files-lost", Fault, "The data directory is emptied, or the socket is deleted. The agent moves the writer, and restarts the server. The last server keeps running";
+        GaleraDataDamaged = "galera-data-damaged", Fault, "A server has reported corrupt data, or the scan has found a page with a wrong checksum. The agent replaces that copy if another one is sound";
         GaleraGlobalLock = "galera-global-lock", Fault, "A global read lock or backup lock pauses a server. The agent moves the writer after `commit_timeout`";
         GaleraStalled = "galera-stalled", Fault, "Writes wait while nothing commits. The agent moves the writer after `commit_timeout`. If two schema changes have deadlocked, it kills the server after about 3 s, and restarts it";
         GaleraNotAnswering = "galera-not-answering", Fault, "A server does not answer queries. The agent moves the writer after `commit_timeout`";

@@ -18,7 +18,7 @@ mod site_files;
 use std::process::ExitCode;
 
 use clap::{CommandFactory, FromArgMatches, Parser};
-use quorate_client::context::Context;
+use quorate_client::context::{Context, Remote};
 use quorate_client::error::{EXIT_CODES, Error, ErrorCode, Exit, Result};
 use quorate_client::output;
 
@@ -28,6 +28,8 @@ use quorate_client::output;
 struct Cli {
     #[command(flatten)]
     global: cli::global::Global,
+    #[command(flatten)]
+    site: cli::site::SiteArgs,
     #[command(subcommand)]
     command: commands::Command,
 }
@@ -65,14 +67,36 @@ fn run() -> ExitCode {
     {
         return tool.run(&arguments[3..], run_verb);
     }
-    cli::completion::answer_shell();
-    let matches = cli::verbs::grouped(Cli::command()).get_matches_from(arguments);
-    let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
-    let context = Context::from(cli.global);
-    match cli.command.run(&context) {
-        Ok(exit) => ExitCode::from(exit as u8),
-        Err(error) => error.report(&context),
+    // The other end of `--site`.
+    if arguments.get(1).is_some_and(|a| a == "relay") {
+        let is_relayed = quorate_operations::workstation::relay(&Context::of_tool().socket).is_ok();
+        return ExitCode::from(if is_relayed {
+            Exit::Done
+        } else {
+            Exit::NoDaemon
+        } as u8);
     }
+    cli::completion::answer_shell();
+    let matches = cli::verbs::grouped(Cli::command()).get_matches_from(&arguments);
+    let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
+    let site = cli.site.select(
+        cli.global.site_file.as_deref(),
+        matches.subcommand_name().unwrap_or_default(),
+    );
+    let mut context = Context::from(cli.global);
+    let code = site.and_then(|site| {
+        if let Some((site, verb)) = site
+            .as_ref()
+            .and_then(|site| Some((site, cli::site::forwarded(&arguments[1..], &matches)?)))
+        {
+            return quorate_operations::workstation::forward(site, &verb);
+        }
+        if let Some(site) = site {
+            context.remote = Some(Remote::Site(site));
+        }
+        cli.command.run(&context).map(|exit| exit as u8)
+    });
+    code.map_or_else(|error| error.report(&context), ExitCode::from)
 }
 
 /// Runs a verb for the `crm` shell.

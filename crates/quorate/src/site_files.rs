@@ -33,7 +33,7 @@ pub struct AccessArgs {
     /// Configuration file for ssh.
     #[arg(long, value_name = "FILE", conflicts_with = "via")]
     ssh_config: Option<PathBuf>,
-    /// Run commands on the hosts with `sudo -n`.
+    /// Run commands on the hosts with `sudo -n`. Over ssh, a user other than root does so by default.
     #[arg(long)]
     sudo: bool,
 }
@@ -187,6 +187,31 @@ fn own_configuration(path: &Path) -> Result<String> {
     }
 }
 
+/// Runs a command of the secrets file. It keeps the terminal, so that it can ask for a passphrase.
+fn first_line_of(line: &str, file: &Path) -> std::result::Result<String, String> {
+    use std::os::unix::fs::MetadataExt;
+    let is_own = file
+        .metadata()
+        .is_ok_and(|file| [0, rustix::process::geteuid().as_raw()].contains(&file.uid()));
+    if !is_own {
+        return Err("its command is not run, because the file belongs to another user".to_owned());
+    }
+    let mut command = std::process::Command::new("sh");
+    command
+        .args(["-c", line])
+        .current_dir(beside(file, "."))
+        .stdin(std::process::Stdio::inherit())
+        .stderr(std::process::Stdio::inherit());
+    let output = command
+        .output()
+        .map_err(|error| format!("cannot run sh: {error}"))?;
+    match String::from_utf8(output.stdout) {
+        _ if !output.status.success() => Err(format!("its command has failed ({})", output.status)),
+        Ok(text) => Ok(text.lines().next().unwrap_or_default().to_owned()),
+        Err(_) => Err("its command's output is not UTF-8".to_owned()),
+    }
+}
+
 fn secrets(site: &Site, path: &Path, new_secrets: NewSecrets) -> Result<Secrets> {
     // Generating a lost file again would replace every password of a running site.
     let source = Source::read(path).map_err(|error| {
@@ -213,6 +238,7 @@ fn secrets(site: &Site, path: &Path, new_secrets: NewSecrets) -> Result<Secrets>
             let text = source.exact_text().map_err(|error| error.reason)?;
             Ok(text.lines().next().unwrap_or_default().to_owned())
         }
+        Entry::Command { command } => first_line_of(&command, path),
         Entry::Environment { env } => {
             std::env::var(&env).map_err(|_| format!("the environment variable {env} is not set"))
         }

@@ -15,6 +15,9 @@ pub fn distributions() -> Vec<&'static str> {
     Vec::from_iter([crate::distribution::AUTO].into_iter().chain(names))
 }
 
+/// The values of `blueprint --cloud`. Each is also a preset of fencing.
+pub const CLOUDS: [&str; 3] = ["aws", "azure", "gce"];
+
 /// The packages that `up` installs on a site's hosts.
 #[must_use]
 pub fn packages(site: &Site) -> Vec<String> {
@@ -34,7 +37,10 @@ pub fn openstack_packages(distribution: &str) -> Vec<String> {
     let known = distributions().into_iter().find(|it| *it == distribution);
     let blueprint = Blueprint {
         hosts: Vec::from([1, 2, 3].map(host)),
-        address: Ipv4Addr::new(192, 0, 2, 100).into(),
+        address: Some(Ipv4Addr::new(192, 0, 2, 100).into()),
+        entrance_name: None,
+        cloud: None,
+        ssh_user: None,
         networks: Vec::new(),
         clients: Vec::new(),
         distribution: known.unwrap_or(crate::distribution::AUTO).to_owned(),
@@ -64,8 +70,14 @@ pub struct Host {
 pub struct Blueprint {
     /// The hosts.
     pub hosts: Vec<Host>,
-    /// The virtual address.
-    pub address: IpAddr,
+    /// The virtual address. Without one, each server is an entrance.
+    pub address: Option<IpAddr>,
+    /// The name or address by which clients reach the entrances.
+    pub entrance_name: Option<String>,
+    /// One of [`CLOUDS`], if the fence devices do not tell.
+    pub cloud: Option<String>,
+    /// The user with which ssh logs in at the hosts' addresses.
+    pub ssh_user: Option<String>,
     /// Heartbeat networks.
     pub networks: Vec<String>,
     /// The networks of the clients of the database and the brokers.
@@ -99,9 +111,20 @@ impl Blueprint {
     fn site(&self, kind: &str, [role, third_role]: [&str; 2], disks: &[String]) -> String {
         let hosts = self.hosts.iter().map(|host| {
             let role = if host.is_tiebreaker { third_role } else { role };
-            json!({"name": host.name, "role": role, "address": host.address, "bmc": host.bmc})
+            json!({"name": host.name, "role": role, "address": host.address, "bmc": host.bmc, "ssh": self.ssh_user.as_ref().map(|user| format!("{user}@{}", host.address))})
         });
+        let cloud = self
+            .cloud
+            .as_deref()
+            .or(CLOUDS.into_iter().find(|cloud| *cloud == self.fence.name));
+        let platform = PRESETS
+            .iter()
+            .find(|preset| Some(preset.name) == cloud)
+            .unwrap_or(self.fence);
         template!(Toml, "site.toml", {
+            "cloud": cloud.filter(|_| self.address.is_some()),
+            "detection_ms": platform.detection_ms,
+            "entrance_name": self.entrance_name,
             "kind": kind,
             "secrets": self.secrets,
             "address": self.address,
@@ -139,6 +162,21 @@ pub(crate) mod tests {
         blueprint(["db1", "db2", "t1"]).mariadb()
     }
 
+    /// A control plane behind a load balancer, or a database for clients with a list of hosts.
+    pub fn without_address(is_control_plane: bool) -> String {
+        let blueprint = Blueprint {
+            address: None,
+            entrance_name: is_control_plane.then(|| "cloud.example.org".to_owned()),
+            ssh_user: Some("admin".to_owned()),
+            ..blueprint(["s1", "s2", "t1"])
+        };
+        if is_control_plane {
+            blueprint.openstack()
+        } else {
+            blueprint.mariadb()
+        }
+    }
+
     /// Two servers and a witness.
     pub fn shared_disk_example() -> String {
         blueprint(["s1", "s2", "w"]).shared_disk_mysql(&["3600a".into()])
@@ -148,6 +186,7 @@ pub(crate) mod tests {
     fn blueprints() {
         insta::assert_snapshot!("mariadb", database_example());
         insta::assert_snapshot!("openstack", fenced_by(PRESETS[0].name));
+        insta::assert_snapshot!("entrances", without_address(false));
         insta::assert_snapshot!("shared-disk-mysql", shared_disk_example());
     }
 
@@ -160,7 +199,10 @@ pub(crate) mod tests {
         };
         Blueprint {
             hosts: [(first, 1), (second, 2), (third, 3)].map(host).into(),
-            address: Ipv4Addr::new(10, 0, 0, 100).into(),
+            address: Some(Ipv4Addr::new(10, 0, 0, 100).into()),
+            entrance_name: None,
+            cloud: None,
+            ssh_user: None,
             networks: vec!["10.0.1.0/24".into(), "10.0.2.0/24".into()],
             clients: vec!["10.0.5.0/24".into()],
             distribution: "debian-12".into(),

@@ -47,7 +47,8 @@ impl Error {
         Self::new(ErrorKind::Input, message, help)
     }
 
-    pub(crate) fn failed(message: impl Into<String>) -> Self {
+    /// A step that has failed.
+    pub fn failed(message: impl Into<String>) -> Self {
         Self::new(ErrorKind::Failed, message, "")
     }
 

@@ -4,6 +4,7 @@
 
 use std::borrow::Cow;
 
+use quorate_model::cib::Constraint;
 use quorate_model::{crm, drbd};
 
 /// The configuration to apply.
@@ -23,14 +24,38 @@ fn barriers(text: &str) -> Vec<String> {
     Vec::from_iter(drbd::barriers(document.configuration()).map(|it| it.id.clone()))
 }
 
+/// The IDs of the optional orders that name a resource which `wanted` no longer has. They may belong to a part that is applied later.
+fn orphaned_orders(live: &str, before: &str, wanted: &str) -> Vec<String> {
+    let [live, before, wanted] = [live, before, wanted].map(|text| crm::parse(text).0);
+    let is_removed = |id: &String| before.find(id).is_some() && wanted.find(id).is_none();
+    let orphan = |constraint: &Constraint| match constraint {
+        Constraint::Order(order) if order.kind.as_deref() == Some("Optional") => {
+            let members = order.sets.iter().flat_map(|set| &set.members);
+            members
+                .chain(&order.first)
+                .chain(&order.then)
+                .any(is_removed)
+                .then(|| order.id.clone())
+        }
+        _ => None,
+    };
+    live.configuration()
+        .constraints
+        .iter()
+        .filter_map(orphan)
+        .collect()
+}
+
 /// Applies the differences between `before` and `wanted` to `live`, and restores wanted statements that `live` lacks.
 pub fn merge(live: &str, before: &str, wanted: &str) -> Merged {
     let (placed, lifted) = (barriers(live), barriers(before));
+    let orphans = orphaned_orders(live, before, wanted);
     let (mut replaced, mut edited) = (Vec::new(), Vec::new());
     let text = crm::merge([before, wanted, live], |versions| {
         let chosen = match (versions.id.map(str::to_owned), versions.theirs) {
             // Only DRBD's handler changes or removes its constraint. An imported one is applied once, and must not return.
             (Some(id), Some(_)) if placed.contains(&id) => versions.theirs,
+            (Some(id), Some(_)) if versions.ours.is_none() && orphans.contains(&id) => None,
             (Some(id), None) => versions.ours.filter(|_| !lifted.contains(&id)),
             (Some(id), Some(_)) if versions.preferring_ours() != versions.theirs => {
                 edited.extend(versions.is_conflict().then(|| id.clone()));
@@ -77,6 +102,14 @@ mod tests {
         assert_eq!(merge("", "", &imported).text, imported);
         assert_eq!(merge(BEFORE, &imported, &imported).text, BEFORE);
         assert_eq!(merge(&barring("n2"), &imported, BEFORE).text, barring("n2"));
+    }
+
+    #[test]
+    fn an_optional_order_of_another_part_goes_with_its_resource() {
+        let wanted = "primitive a Dummy\nprimitive b Dummy\n";
+        let kept = "order kept Optional: a b\n";
+        let live = format!("{BEFORE}order gone Optional: ( c:start a:start ) b:stop\n{kept}");
+        assert_eq!(merge(&live, BEFORE, wanted).text, format!("{wanted}{kept}"));
     }
 
     #[test]

@@ -1,5 +1,8 @@
 //! The files and the cluster configuration of a site. Equal input gives equal output.
 
+use quorate_model::cib::Primitive;
+use quorate_model::crm;
+
 use crate::file::Site;
 use crate::secrets::Secrets;
 use crate::services;
@@ -31,6 +34,20 @@ pub fn all_files(site: &Site, secrets: &Secrets, host: &str) -> Vec<File> {
 
 /// The whole configuration, in the order in which it is applied. `own` is the text of the site's `configuration` file.
 pub fn parts(site: &Site, secrets: &Secrets, own: Option<&str>) -> Vec<Part> {
+    let is_device = |primitive: &Primitive| {
+        primitive.class.as_deref() == Some("stonith") || primitive.template.is_some()
+    };
+    let has_devices = |own: &str| {
+        crm::parse(own)
+            .0
+            .configuration()
+            .primitives()
+            .any(is_device)
+    };
+    let site = &Site {
+        lacks_own_fence_devices: own.is_some_and(|own| !has_devices(own)),
+        ..site.clone()
+    };
     let mut parts = vec![Part::new("cluster", String::new())];
     for service in services::of(site) {
         let text = service.resources(site, secrets);

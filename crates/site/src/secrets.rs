@@ -30,6 +30,11 @@ pub enum Entry {
         /// The variable's name.
         env: String,
     },
+    /// It is the first line that a command prints.
+    Command {
+        /// A line for sh, which runs in the directory of the secrets file.
+        command: String,
+    },
 }
 
 /// The values by name. It has no `Debug`, so that it cannot be logged.
@@ -108,9 +113,9 @@ pub(crate) mod tests {
     pub fn parse(text: &str) -> Result<Secrets> {
         Secrets::parse("secrets.toml", text, |entry| match entry {
             Entry::Value(value) => Ok(value),
-            Entry::File { file: name } | Entry::Environment { env: name } => {
-                Ok(format!("of{name}"))
-            }
+            Entry::File { file: name }
+            | Entry::Environment { env: name }
+            | Entry::Command { command: name } => Ok(format!("of{name}")),
         })
     }
 

@@ -4,6 +4,7 @@ pub mod memory;
 
 use std::collections::BTreeMap;
 
+pub use quorate_core::api::database::{Restorable, RestorableSpan};
 use quorate_core::state::ClusterState;
 use quorate_problem::{Code, Problem, Subject, fix};
 use serde::{Deserialize, Serialize};

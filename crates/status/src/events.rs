@@ -11,6 +11,10 @@ pub enum Event {
     AccountRepaired,
     /// A table of another engine was converted to InnoDB.
     TableConverted,
+    /// The host leaves its roles to others.
+    HostWithdrawn,
+    /// `quorate database alter` has ended.
+    TableAltered,
 }
 
 impl Event {
@@ -21,6 +25,8 @@ impl Event {
             Self::FirewallRestored => "firewall-restored",
             Self::AccountRepaired => "account-repaired",
             Self::TableConverted => "table-converted",
+            Self::HostWithdrawn => "host-withdrawn",
+            Self::TableAltered => "table-altered",
         }
     }
 }
@@ -32,6 +38,8 @@ pub(crate) fn known_code(code: &str) -> &'static str {
         Event::FirewallRestored,
         Event::AccountRepaired,
         Event::TableConverted,
+        Event::HostWithdrawn,
+        Event::TableAltered,
     ]
     .map(Event::code);
     let of_galera = crate::galera::notice::Notice::ALL.map(crate::galera::notice::Notice::code);

@@ -32,6 +32,8 @@ pub struct Inputs {
     pub live: Option<(ClusterState, LocalView)>,
     /// What the configuration does not say.
     pub surroundings: Surroundings,
+    /// After how long a silent node is lost.
+    pub detection_ms: u64,
     /// What was supposed.
     pub notes: Vec<String>,
 }
@@ -93,6 +95,7 @@ impl Inputs {
                     .filter_map(|it| Some((it.resource.clone(), it.restart_after_ms?)))
                     .collect(),
             },
+            detection_ms: detection_ms(&state),
             live: Some((state, local)),
             notes: Vec::new(),
         }
@@ -208,10 +211,27 @@ impl Inputs {
             text: if is_xml { text } else { crm::mask(&text) },
             name,
             live: None,
+            detection_ms: detection_ms(&state),
             surroundings,
             notes,
         })
     }
+}
+
+fn detection_ms(state: &ClusterState) -> u64 {
+    let own = || {
+        state
+            .nodes
+            .values()
+            .map(|node| node.own_detection_ms)
+            .max()
+            .filter(|ms| *ms > 0)
+    };
+    state
+        .option("detection-time")
+        .and_then(quorate_model::times::milliseconds)
+        .or_else(own)
+        .unwrap_or(1000)
 }
 
 fn is_site(state: &ClusterState) -> bool {
@@ -242,7 +262,8 @@ fn dependent_on_bmc(state: &ClusterState) -> BTreeSet<String> {
 fn service_link(state: &ClusterState) -> Option<ServiceLink> {
     let unsynced = Roster::all(state)
         .into_iter()
-        .map(|it| (it.synced_attribute(), "0".to_owned()));
+        .flat_map(|it| [it.synced_attribute(), it.readable_attribute()])
+        .map(|name| (name, "0".to_owned()));
     is_site(state).then(|| ServiceLink {
         attributes: unsynced
             .chain([(UNFIT_ATTRIBUTE.to_owned(), "1".to_owned())])

@@ -9,11 +9,14 @@ mod named;
 
 pub mod activity;
 pub mod backup;
+pub mod causes;
 pub mod credentials;
+pub mod database;
 pub mod duration;
 pub mod events;
 pub mod explanation;
 pub mod failed;
+pub mod forecast;
 pub mod galera;
 pub mod history;
 pub mod import;

@@ -25,6 +25,7 @@ pub const SITE: &[&str] = &[
     "mariadb-client",
     "mmdebstrap",
     "openssh-client",
+    "python3-aiosmtpd",
     "socat",
 ];
 

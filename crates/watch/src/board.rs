@@ -22,6 +22,8 @@ pub type Found = Result<Vec<Condition>, String>;
 pub enum Place {
     Instance,
     Address,
+    /// At this host's entrance.
+    Entrance(&'static str),
 }
 
 pub struct Board {
@@ -39,8 +41,12 @@ pub struct Notes {
     pub conditions: BTreeMap<&'static str, Vec<Condition>>,
     /// By service: its own list of members.
     pub members: BTreeMap<&'static str, Vec<String>>,
-    /// By subject.
-    pub figures: BTreeMap<String, Figure>,
+    /// By service, and those of all disks together.
+    pub figures: BTreeMap<&'static str, Vec<Figure>>,
+    /// `None` if this host has no service address.
+    pub network: Option<quorate_core::api::network::NetworkReport>,
+    /// What was measured of this host's database server.
+    pub database: Option<Box<quorate_core::api::database::DatabaseReport>>,
     /// This host's HAProxy has a server for the database's clients.
     pub reaches_writer: bool,
     pub threads: Vec<(&'static str, JoinHandle<()>)>,

@@ -1,7 +1,7 @@
 //! One broker's alarm blocks the publishers of all. So that broker is kept stopped for a while, if the others can do without it.
 
 use quorate_core::api::admin::Request;
-use quorate_core::api::service::{Condition, ConditionKind, Fitness, Redundancy, Verdict};
+use quorate_core::api::service::{Condition, ConditionKind, Redundancy, Verdict};
 use quorate_node::clock;
 use quorate_probe::rabbitmq::Status;
 use quorate_probe::settings::Broker;
@@ -90,7 +90,7 @@ pub fn follow_members(board: &Board, broker: &'static Broker, read_ms: &mut u64)
 fn is_only_obstacle(view: &View, service: &str) -> bool {
     let reports = view.reports();
     let others = || reports.about(service).filter(|it| it.0 != view.local.name);
-    let linked = others().filter(|it| it.1.report.fitness != Fitness::NoLink);
+    let linked = others().filter(|it| it.1.report.is_reachable());
     let working = linked.filter_map(|(host, _, broker)| {
         matches!(
             broker.instance.as_ref()?.verdict,

@@ -38,6 +38,29 @@ impl View {
         Reports::at(&self.state, &self.local, clock::wall_ms())
     }
 
+    /// The Galera cluster with this resource.
+    pub fn galera(&self, resource: &str) -> Option<quorate_galera::Cluster> {
+        let roster = quorate_status::galera::roster::Roster::named(&self.state, resource)?;
+        Some(quorate_client::switchover::cluster_of(
+            &roster,
+            &self.state,
+            &self.local,
+        ))
+    }
+
+    /// Whether this host's database server takes the writes. Without Galera, it does whenever it runs.
+    pub fn is_writer(&self, resource: &str) -> bool {
+        match quorate_status::galera::roster::Roster::named(&self.state, resource) {
+            Some(roster) => {
+                roster
+                    .writer_resource(&self.state)
+                    .map(quorate_ocf::writer_role)
+                    == Some(quorate_galera::Role::Writer)
+            }
+            None => self.started_wall_ms(resource).is_some(),
+        }
+    }
+
     pub fn is_configured(&self, resource: &str) -> bool {
         self.state
             .configuration

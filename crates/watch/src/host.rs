@@ -2,10 +2,11 @@
 
 use std::fs;
 use std::net::IpAddr;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-use quorate_core::api::service::{Condition, ConditionKind, Figure, FigureKind};
+use quorate_core::api::service::{Condition, ConditionKind};
 use quorate_probe::settings::Firewall;
 use quorate_status::events::Event;
 use serde_json::Value;
@@ -13,8 +14,6 @@ use serde_json::Value;
 use crate::board::{Board, Found, condition};
 use crate::cluster;
 
-/// A file system is nearly full below a twentieth of its size, unless that is more than this.
-const AMPLE_BYTES: u64 = 10 << 30;
 const ROUTE_VALID: Duration = Duration::from_secs(60);
 
 /// Runs a program for at most a minute, and returns its output.
@@ -90,39 +89,6 @@ impl Link {
     }
 }
 
-pub fn disks(board: &Board) -> Vec<Condition> {
-    let (mut seen, mut conditions) = (Vec::new(), Vec::new());
-    for path in &board.settings.disks {
-        let subject = path.display().to_string();
-        // A shared disk is mounted on one server only.
-        let Ok(space) = rustix::fs::statvfs(path) else {
-            board.notes().figures.remove(&subject);
-            continue;
-        };
-        let (free, size) = (
-            space.f_bavail * space.f_frsize,
-            space.f_blocks * space.f_frsize,
-        );
-        if free < AMPLE_BYTES.min(size / 20) && !seen.contains(&(space.f_fsid, size)) {
-            seen.push((space.f_fsid, size));
-            conditions.push(condition(
-                ConditionKind::DiskFull,
-                &subject,
-                &format!("only {} of {} MiB free", free >> 20, size >> 20),
-            ));
-        }
-        board.notes().figures.insert(
-            subject.clone(),
-            Figure {
-                kind: FigureKind::FreeBytes,
-                subject,
-                value: free,
-            },
-        );
-    }
-    conditions
-}
-
 /// Loads the rules again unless the table is known to be right. It is, once a load has left it unchanged.
 pub fn firewall(board: &Board, own: &Firewall, loaded: &mut Option<String>) -> Vec<Condition> {
     let list = || output(["nft", "-s", "list", "table", "inet", &own.table]);
@@ -150,18 +116,35 @@ pub fn firewall(board: &Board, own: &Firewall, loaded: &mut Option<String>) -> V
     )
 }
 
+pub fn entries(directory: &Path) -> impl Iterator<Item = PathBuf> + use<> {
+    let all = fs::read_dir(directory).into_iter().flatten().flatten();
+    all.map(|entry| entry.path())
+}
+
+/// Their directories in `/proc`.
+/// Replaces a file of `watch` in one step. It is not flushed.
+pub fn replace_file(path: &Path, bytes: &[u8]) -> std::io::Result<()> {
+    path.parent().map(std::fs::create_dir_all).transpose()?;
+    let partial = path.with_file_name(format!(
+        ".{}",
+        path.file_name().unwrap_or_default().display()
+    ));
+    std::fs::write(&partial, bytes)?;
+    std::fs::rename(partial, path)
+}
+
+pub fn processes() -> impl Iterator<Item = PathBuf> {
+    entries("/proc".as_ref())
+}
+
+pub fn is_in_unit(process: &Path, unit: &str) -> bool {
+    let groups = fs::read_to_string(process.join("cgroup")).unwrap_or_default();
+    groups.contains(&format!("/{unit}.service"))
+}
+
 /// Whether a thread of a unit runs, or waits for a processor or a disk.
 pub fn is_busy(unit: &str) -> bool {
-    let entries = |path: &std::path::Path| {
-        fs::read_dir(path)
-            .into_iter()
-            .flatten()
-            .flatten()
-            .map(|it| it.path())
-    };
-    let group = format!("/{unit}.service");
-    let own = entries("/proc".as_ref())
-        .filter(|it| fs::read_to_string(it.join("cgroup")).is_ok_and(|it| it.contains(&group)));
+    let own = processes().filter(|process| is_in_unit(process, unit));
     let mut states = own
         .flat_map(|it| entries(&it.join("task")))
         .filter_map(|it| fs::read_to_string(it.join("stat")).ok());

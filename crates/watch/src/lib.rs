@@ -9,16 +9,23 @@
 #[macro_use]
 extern crate quorate_client;
 
+mod activity;
+mod address;
+mod alter;
 mod board;
 mod broker;
 mod cluster;
 mod database;
 mod decide;
+mod disks;
 mod engines;
 mod files;
+mod graphs;
 mod host;
 mod import;
 mod logins;
+pub mod notify;
+mod paths;
 mod probes;
 mod proxy;
 mod queues;
@@ -41,7 +48,8 @@ pub fn run(settings: Settings, context: &Context) -> String {
     let (settings, seconds) = (&board.settings, Duration::from_secs);
     board.spawn("cluster", move || cluster::follow(board));
     probes::start(board);
-    board.task("disks", seconds(30), move || Ok(host::disks(board)));
+    board.task("disks", seconds(15), move || Ok(disks::check(board)));
+    board.service("service network", move || paths::measure(board));
     board.task("files", seconds(5), || {
         let mut all = files::missing_data(quorate_probe::settings::DATA_LINKS.as_ref());
         all.extend(files::changed(files::RECORDS.as_ref()));
@@ -50,9 +58,25 @@ pub fn run(settings: Settings, context: &Context) -> String {
         ));
         Ok(all)
     });
-    if let Some(address) = &settings.address {
-        let mut link = host::Link::new(address.ip);
+    if let Some(towards) = settings
+        .address
+        .as_ref()
+        .map(|address| address.ip)
+        .or(settings.peer)
+    {
+        let mut link = host::Link::new(towards);
         board.task("link", reporter::TICK, move || link.check());
+    }
+    if let Some(own) = settings
+        .address
+        .as_ref()
+        .filter(|address| address.is_candidate)
+    {
+        let mut holder = address::Holder::default();
+        board.task("address", reporter::TICK, move || {
+            holder.check(board, own);
+            Ok(Vec::new())
+        });
     }
     if let Some(own) = &settings.proxy {
         board.spawn("proxy", move || proxy::probe(board, own));
@@ -85,7 +109,19 @@ pub fn run(settings: Settings, context: &Context) -> String {
             Ok(host::firewall(board, own, &mut loaded))
         });
     }
+    if let Some(own) = &settings.notify {
+        notify::start(board, own);
+    }
+    if settings
+        .services
+        .iter()
+        .any(|service| service.name == quorate_probe::settings::DATABASE)
+    {
+        board.spawn("graphs", move || graphs::keep(board));
+    }
     if let Some(own) = &settings.database {
+        board.service("activity", move || activity::sample(board, own));
+        board.service("alter", move || alter::run(board, own));
         board.service("import", move || import::run(board, &own.socket));
         if own.keeps_servers_equal {
             board.spawn("engines", move || engines::run(board, own));

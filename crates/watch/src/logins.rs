@@ -1,5 +1,6 @@
 //! Reports the logins that the database refuses for lack of TLS.
 
+use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
@@ -23,7 +24,8 @@ const PUBLISH_EVERY: Duration = Duration::from_secs(10);
 pub struct Refusals {
     board: &'static Board,
     own: &'static settings::Database,
-    listener: Option<Listener>,
+    /// By the address at which clients' packets arrive.
+    listeners: BTreeMap<IpAddr, Listener>,
     /// Why the listener could not be opened, so that the log says it once.
     last_error: Option<ErrorKind>,
     database: Option<Database>,
@@ -38,7 +40,7 @@ impl Refusals {
         Self {
             board,
             own,
-            listener: None,
+            listeners: BTreeMap::new(),
             last_error: None,
             database: None,
             requires_tls: false,
@@ -59,10 +61,22 @@ impl Refusals {
 
     /// Without exceptions, the server refuses every login without TLS.
     fn by_server(&mut self, now_ms: i64) -> Vec<RefusedLogin> {
-        if self.listener.is_none() {
-            self.listen();
-        }
-        let logins = self.listener.iter().flat_map(Listener::take);
+        self.listen();
+        // HAProxy repeats a client's login at the server's own address.
+        let (address, proxies) = (
+            self.board
+                .settings
+                .address
+                .as_ref()
+                .map(|address| address.ip),
+            &self.own.proxies,
+        );
+        let logins = self.listeners.iter().flat_map(|(at, listener)| {
+            listener
+                .take()
+                .into_iter()
+                .filter(move |login| Some(*at) == address || !proxies.contains(&login.source))
+        });
         let mut logins = Vec::from_iter(
             logins.map(|login| RefusedLogin::new(&login.account, login.source, now_ms)),
         );
@@ -74,25 +88,35 @@ impl Refusals {
     }
 
     fn listen(&mut self) {
-        let services = self.board.settings.services.iter();
-        let targets = Vec::from_iter(services.filter_map(|service| {
-            let target = service.at_address.as_ref()?;
-            let is_database = matches!(target.request, Request::SqlRead | Request::SqlWrite);
-            (is_database && target.trusted.is_some()).then_some(target.address)
-        }));
-        let Some(first) = targets.first() else {
-            return;
-        };
-        match Listener::open(
-            first.ip(),
-            targets.iter().map(std::net::SocketAddr::port).collect(),
-        ) {
-            Ok(listener) => self.listener = Some(listener),
-            Err(error) if error.kind() == ErrorKind::AddrNotAvailable => {}
-            Err(error) if self.last_error == Some(error.kind()) => {}
-            Err(error) => {
-                self.last_error = Some(error.kind());
-                eprintln!("Logins without TLS cannot be reported: {error}.");
+        let mut ports = BTreeMap::<IpAddr, Vec<u16>>::new();
+        for service in &self.board.settings.services {
+            let direct = service
+                .instance
+                .iter()
+                .chain(service.at_entrances.values())
+                .filter(|_| !self.own.proxies.is_empty());
+            for target in service.at_address.iter().chain(direct) {
+                let is_database = matches!(target.request, Request::SqlRead | Request::SqlWrite);
+                if is_database
+                    && target.trusted.is_some()
+                    && !self.listeners.contains_key(&target.address.ip())
+                {
+                    ports
+                        .entry(target.address.ip())
+                        .or_default()
+                        .push(target.address.port());
+                }
+            }
+        }
+        for (address, ports) in ports {
+            match Listener::open(address, ports) {
+                Ok(listener) => drop(self.listeners.insert(address, listener)),
+                Err(error) if error.kind() == ErrorKind::AddrNotAvailable => {}
+                Err(error) if self.last_error == Some(error.kind()) => {}
+                Err(error) => {
+                    self.last_error = Some(error.kind());
+                    eprintln!("Logins without TLS cannot be reported: {error}.");
+                }
             }
         }
     }

@@ -5,6 +5,7 @@ use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::time::Duration;
 
+use quorate_core::api::network::Withdrawal;
 use quorate_core::api::service::{Condition, ConditionKind, Verdict};
 use quorate_model::services::statistics::{self, Row};
 use quorate_node::clock;
@@ -160,10 +161,23 @@ fn answer(board: &Board, mut stream: &TcpStream) -> io::Result<()> {
                 })
         };
         let is_api = matches!(
-            service_of(board, section)?.at_address.as_ref()?.request,
+            service_of(board, section)?.as_clients().next()?.1.request,
             Request::Token | Request::Http { .. }
         );
         (is_api && is_starting(host) && answering.iter().any(|it| !is_starting(it))).then_some(1)
     };
-    stream.write_all(format!("{}%\n", percent().unwrap_or(100)).as_bytes())
+    // A host with a bad network also loses the sessions that it has, if another one can take them.
+    let is_left_out = || {
+        let (section, host) = line.trim().split_once(' ')?;
+        let (view, name) = (board.view()?, &service_of(board, section)?.name);
+        let reports = view.reports();
+        let is_bad = reports.from(host)?.withdrawal == Some(Withdrawal::BadNetwork);
+        Some(is_bad && !reports.answering(name).is_empty() && host != view.local.name)
+    };
+    let state = if is_left_out() == Some(true) {
+        "down"
+    } else {
+        "up"
+    };
+    stream.write_all(format!("{state} {}%\n", percent().unwrap_or(100)).as_bytes())
 }

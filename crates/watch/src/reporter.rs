@@ -4,11 +4,13 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use quorate_core::api::admin::{Access, Lifetime, Request};
+use quorate_core::api::network::Withdrawal;
 use quorate_core::api::service::{Finding, Fitness, HostReport, Record, Redundancy, ServiceReport};
 use quorate_core::base::level::Level;
 use quorate_model::UNFIT_ATTRIBUTE;
 use quorate_node::clock;
 use quorate_probe::settings::{self, PROXY, Service};
+use quorate_problem::Code;
 use quorate_status::events::Event;
 use quorate_status::services::{Reports, spare_copies};
 
@@ -16,6 +18,7 @@ use crate::board::{Board, Place};
 use crate::cluster::{self, View};
 use crate::decide::address::Candidacy;
 use crate::decide::restart::{Activity, Fault, Patience};
+use crate::decide::withdrawal::{Decider, Situation};
 use crate::host;
 
 const TICK_MS: u64 = 250;
@@ -26,6 +29,8 @@ const REPEAT_MS: u32 = 10_000;
 struct Reporter {
     board: &'static Board,
     candidacy: Candidacy,
+    /// `None` before the first step.
+    withdrawal: Option<Decider>,
     patience: BTreeMap<String, Patience>,
     /// The urgent part of the last report that the cluster has accepted, and when.
     sent: (HostReport, u64),
@@ -37,6 +42,7 @@ pub fn run(board: &'static Board) -> String {
     let mut reporter = Reporter {
         board,
         candidacy: Candidacy::default(),
+        withdrawal: None,
         patience: BTreeMap::new(),
         sent: Default::default(),
         has_announced: false,
@@ -64,13 +70,28 @@ fn urgent_part(report: &HostReport) -> HostReport {
     let mut part = HostReport {
         sent_wall_ms: 0,
         figures: Vec::new(),
+        database: None,
         ..report.clone()
     };
-    let findings = part
-        .services
-        .iter_mut()
-        .flat_map(|it| it.instance.iter_mut().chain(&mut it.at_address));
+    let findings = part.services.iter_mut().flat_map(|service| {
+        let entrances = service
+            .at_entrances
+            .iter_mut()
+            .flat_map(BTreeMap::values_mut);
+        service
+            .instance
+            .iter_mut()
+            .chain(&mut service.at_address)
+            .chain(entrances)
+    });
     findings.for_each(|it| it.error.clear());
+    for path in part
+        .network
+        .iter_mut()
+        .flat_map(|network| &mut network.paths)
+    {
+        (path.loss_percent, path.round_trip_us) = (0, 0);
+    }
     part.conditions.iter_mut().for_each(|it| it.detail.clear());
     part
 }
@@ -79,6 +100,20 @@ fn report(board: &Board, view: &View) -> HostReport {
     let (settings, notes) = (&board.settings, board.notes());
     let service = |it: &Service| {
         let finding = |place| notes.findings.get(&(it.name.as_str(), place)).cloned();
+        let entrances = notes
+            .findings
+            .iter()
+            .filter_map(|((name, place), finding)| match place {
+                Place::Entrance(host) if *name == it.name && notes.has_link() => {
+                    Some(((*host).to_owned(), finding.clone()))
+                }
+                _ => None,
+            });
+        let entrances = BTreeMap::from_iter(entrances);
+        let at_address = match it.at_address {
+            Some(_) => finding(Place::Address).filter(|_| notes.has_link()),
+            None => crate::decide::finding::of_any(entrances.values()),
+        };
         ServiceReport {
             name: it.name.clone(),
             resource: it.resource.clone(),
@@ -89,13 +124,14 @@ fn report(board: &Board, view: &View) -> HostReport {
             },
             needs: it.needs.clone(),
             members: notes.members.get(it.name.as_str()).cloned(),
-            is_public: it.at_address.is_some(),
+            is_public: it.as_clients().next().is_some(),
             is_hosted: it.instance.is_some() || it.name == PROXY,
             restart_after_ms: settings.restart_after_ms(it),
             // A probe learns of these changes only when it runs again.
             instance: finding(Place::Instance)
                 .filter(|_| view.started_wall_ms(&it.resource).is_some()),
-            at_address: finding(Place::Address).filter(|_| notes.has_link()),
+            at_address,
+            at_entrances: (!it.at_entrances.is_empty()).then_some(entrances),
         }
     };
     let address = settings.address.as_ref().filter(|it| it.is_candidate);
@@ -103,10 +139,10 @@ fn report(board: &Board, view: &View) -> HostReport {
         sent_wall_ms: clock::wall_ms(),
         valid_ms: 3 * REPEAT_MS,
         holds_address: address.is_some_and(|it| view.started_wall_ms(&it.resource).is_some()),
-        fitness: match (address, &settings.proxy) {
+        fitness: match &settings.proxy {
             _ if !notes.has_link() => Fitness::NoLink,
-            (None, _) => Fitness::NoProxy,
-            (_, Some(_))
+            _ if !settings.takes_clients() => Fitness::NoProxy,
+            Some(_)
                 if !notes
                     .findings
                     .get(&(PROXY, Place::Instance))
@@ -114,12 +150,15 @@ fn report(board: &Board, view: &View) -> HostReport {
             {
                 Fitness::NoProxy
             }
-            (_, Some(_)) if !notes.reaches_writer => Fitness::NoWriter,
+            Some(_) if !notes.reaches_writer => Fitness::NoWriter,
             _ => Fitness::Fit,
         },
         services: settings.services.iter().map(service).collect(),
         conditions: notes.conditions.values().flatten().cloned().collect(),
-        figures: notes.figures.values().cloned().collect(),
+        figures: notes.figures.values().flatten().cloned().collect(),
+        network: notes.network.clone(),
+        withdrawal: None,
+        database: notes.database.clone(),
     }
 }
 
@@ -127,20 +166,23 @@ impl Reporter {
     /// A request that fails is made again by a later step.
     fn step(&mut self, view: &View, now_ms: u64) {
         let (mut own, mut reports) = (report(self.board, view), view.reports());
-        let is_known = reports.from(&view.local.name).is_some();
+        let last = reports.from(&view.local.name);
+        let is_known = last.is_some();
+        self.withdrawal
+            .get_or_insert_with(|| Decider::new(last.and_then(|report| report.withdrawal)));
         reports.all.retain(|it| it.0 != view.local.name);
         let others = Vec::from_iter(reports.all.iter().map(|it| &it.1.report));
-        if self
-            .board
-            .settings
-            .address
-            .as_ref()
-            .is_some_and(|it| it.is_candidate)
-        {
-            own.fitness = self.candidacy.fitness(&own, &others, now_ms);
+        own.withdrawal = self.decide_withdrawal(view, &own, &reports, now_ms);
+        if own.withdrawal.is_some() {
+            own.fitness = own.fitness.min(Fitness::Unreachable);
+        }
+        if self.board.settings.takes_clients() {
             self.mark_fitness(view, &own, &others, now_ms);
         }
         self.restart_instances(view, &own, &reports, now_ms);
+        if view.state.level < Level::FOURTH {
+            own.limit_to_third_level();
+        }
         let (urgent_part, repeat_ms) = (
             urgent_part(&own),
             if is_known { REPEAT_MS.into() } else { 1000 },
@@ -160,6 +202,66 @@ impl Reporter {
         }
     }
 
+    fn decide_withdrawal(
+        &mut self,
+        view: &View,
+        own: &HostReport,
+        others: &Reports<'_>,
+        now_ms: u64,
+    ) -> Option<Withdrawal> {
+        let others = Vec::from_iter(
+            others
+                .all
+                .iter()
+                .map(|(host, received)| (*host, &received.report)),
+        );
+        let database = own.service(settings::DATABASE);
+        // Reading the Galera cluster takes time, and it matters only in an outage.
+        let is_failing = |report: &HostReport| {
+            report
+                .services
+                .iter()
+                .flat_map(|service| &service.at_address)
+                .any(Finding::is_failure)
+        };
+        let has_failures = is_failing(own) || others.iter().any(|(_, report)| is_failing(report));
+        let galera = database
+            .filter(|_| has_failures)
+            .and_then(|service| view.galera(&service.resource));
+        let is_galera_attended = galera.as_ref().is_some_and(|cluster| {
+            let mut problems = cluster.problems("").into_iter();
+            !cluster.is_writer_managed
+                || problems
+                    .any(|problem| problem.is_critical() && problem.code != Code::GaleraRouteDown)
+        });
+        let now = Situation {
+            name: &view.local.name,
+            own,
+            others: &others,
+            writer: galera
+                .as_ref()
+                .and_then(|cluster| cluster.writer.as_deref()),
+            is_attended: is_galera_attended,
+            detection_ms: self.board.settings.detection_ms,
+        };
+        let decider = self.withdrawal.as_mut()?;
+        let (before, next) = (decider.current, decider.decide(&now, now_ms));
+        let reason = match next.filter(|_| next != before) {
+            None => return next,
+            Some(Withdrawal::Trial) => {
+                "clients are not served, so another host is tried".to_owned()
+            }
+            Some(Withdrawal::BadNetwork) if own.fitness == Fitness::NoLink => {
+                "its service link is down".to_owned()
+            }
+            Some(Withdrawal::BadNetwork) => now.network().describe(now.name),
+        };
+        cluster::announce(self.board, Event::HostWithdrawn, |host| {
+            format!("{host} is left out: {reason}")
+        });
+        next
+    }
+
     /// A location rule of the address reads the attribute.
     fn mark_fitness(&mut self, view: &View, own: &HostReport, others: &[&HostReport], now_ms: u64) {
         // Right after a start of this process, its probe has no result yet. A proxy that is stopped moves the address by itself.
@@ -168,6 +270,7 @@ impl Reporter {
         let others = if is_unprobed { &[] } else { others };
         let is_unfit = self.candidacy.is_unfit(
             own.fitness,
+            own.withdrawal.is_some(),
             others,
             now_ms,
             self.board.settings.detection_ms,
@@ -184,7 +287,8 @@ impl Reporter {
             let reason = match own.fitness {
                 Fitness::NoLink => "its service link is down",
                 Fitness::NoProxy => "its HAProxy does not answer",
-                Fitness::Unreachable => "the other hosts get no answer from it",
+                Fitness::Unreachable if own.is_reachable() => "clients get no answer",
+                Fitness::Unreachable => "its service network is bad",
                 Fitness::NoWriter | Fitness::Fit => {
                     "its HAProxy does not reach the database's writer"
                 }

@@ -1,6 +1,7 @@
 //! The cluster at one moment, worded for a live display.
 
 mod attention;
+mod database;
 mod grid;
 mod services;
 #[cfg(test)]
@@ -80,6 +81,7 @@ pub struct Overview {
     /// The configuration's revision.
     pub revision: u64,
     pub services: Vec<services::Service>,
+    pub database: Option<database::Database>,
     pub attention: Vec<Attention>,
     pub transition: Option<Transition>,
     pub nodes: Vec<Node>,
@@ -121,7 +123,15 @@ impl Overview {
         let offers = picture
             .has_quorum
             .then(|| offers::maintenance(None, picture.is_maintenance));
+        let incidents = incidents::all(state);
         Self {
+            database: database::Database::of(
+                state,
+                &picture,
+                &quorate_status::services::Reports::of(state, local),
+                &incidents,
+                runs_jobs,
+            ),
             services: picture.services.iter().map(services::Service::of).collect(),
             attention: attention::all(&picture, &nodes, local, readings),
             transition: transition.map(|it| Transition {
@@ -135,7 +145,7 @@ impl Overview {
             offers: Vec::from_iter(offers),
             site: panels::site::all(state, &picture, local, readings, runs_jobs),
             runs_jobs,
-            incidents: Vec::from_iter(incidents::all(state).into_iter().rev().take(EVENTS_MAX)),
+            incidents: Vec::from_iter(incidents.into_iter().rev().take(EVENTS_MAX)),
             failovers,
             events,
             revision: state.document.revision,

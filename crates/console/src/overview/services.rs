@@ -49,8 +49,11 @@ impl Service {
                 .collect(),
             day: match line.day.as_ref().map(|it| it.outage_ms) {
                 None => String::new(),
-                Some(0) => "no outage measured".to_owned(),
-                Some(ms) => format!("not served for {}", duration::brief(ms)),
+                Some(0) => "no outage in the last 24 hours".to_owned(),
+                Some(ms) => format!(
+                    "outages in the last 24 hours: {} in all",
+                    duration::brief(ms)
+                ),
             },
         }
     }

@@ -1,5 +1,6 @@
 //! Titled tables, of which the views of the site, a node and a resource consist. The page and `top` draw the same ones.
 
+pub mod database;
 pub mod node;
 pub mod resource;
 pub mod site;

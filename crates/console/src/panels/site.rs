@@ -62,6 +62,18 @@ pub fn switchovers(galera: &Galera, picture: &Picture) -> Vec<Offer> {
         .collect()
 }
 
+/// The same without the resource's name.
+pub fn servers(galera: &Galera, picture: &Picture) -> Panel {
+    let mut panel = Panel {
+        title: "Servers".to_owned(),
+        ..database(galera, picture)
+    };
+    panel
+        .offers
+        .retain(|offer| offer.is_possible(picture.has_quorum));
+    panel
+}
+
 fn database(galera: &Galera, picture: &Picture) -> Panel {
     let row = |member: &MemberLine| {
         let is_online = picture
@@ -202,7 +214,16 @@ fn back_ends(cluster: &ClusterState, picture: &Picture, readings: &Readings) -> 
     }
     let all = Vec::from_iter(readings.back_ends.iter().flatten().flatten());
     let services = Vec::from_iter(all.chunk_by(|one, other| one.service == other.service));
+    let is_replica = |back_end: &BackEnd| {
+        let mut members = picture
+            .galera
+            .iter()
+            .filter(|galera| galera.resource == back_end.service)
+            .flat_map(|galera| &galera.members);
+        members.any(|member| member.node == back_end.server && member.state.is_serving())
+    };
     let health = |it: &BackEnd| match it.state {
+        BackEndState::Disabled if is_replica(it) => Health::Good,
         BackEndState::Up => Health::Good,
         BackEndState::Down => Health::Bad,
         BackEndState::Draining => Health::Warning,
@@ -212,7 +233,14 @@ fn back_ends(cluster: &ClusterState, picture: &Picture, readings: &Readings) -> 
         vec![
             plain(&it.service),
             plain(&it.server),
-            state(health(it), it.state.to_string()),
+            state(
+                health(it),
+                if it.state == BackEndState::Disabled && is_replica(it) {
+                    "replica".to_owned()
+                } else {
+                    it.state.to_string()
+                },
+            ),
             plain(it.sessions.to_string()),
             plain(&it.check),
         ]
@@ -237,7 +265,7 @@ fn back_ends(cluster: &ClusterState, picture: &Picture, readings: &Readings) -> 
         note: match all.is_empty() {
             true => unread(readings.back_ends.as_ref(), "HAProxy's back ends", picture),
             false => format!(
-                "As the HAProxy on {} reports them. Of the database servers only the writer is enabled.",
+                "As the HAProxy on {} reports them. Of the database servers only the writer gets clients.",
                 picture.seen_from
             ),
         },
@@ -245,7 +273,7 @@ fn back_ends(cluster: &ClusterState, picture: &Picture, readings: &Readings) -> 
     })
 }
 
-fn backups(picture: &Picture, runs_jobs: bool) -> Option<Panel> {
+pub fn backups(picture: &Picture, runs_jobs: bool) -> Option<Panel> {
     let backups = picture.backups.as_ref()?;
     let rows = backups
         .lines(picture.at_ms)

@@ -21,6 +21,7 @@ Tab   nodes or resources     /   filter the resources    Space   fold a group
 Enter   the view of the selected node or resource        o   its operations
 x   all actions on it        a   problems, with their fixes
 h   incidents                i   the site, with switchover and backup
+d   the database's running statements, and those that take most time
 M   maintenance of the cluster                           q, Esc   close, or quit
 
 On a resource                          On a node
@@ -266,6 +267,15 @@ impl Screen {
                 let panels = &self.overview.as_ref()?.site;
                 let offers = panels.iter().flat_map(|it| it.offers.clone());
                 self.dialog = Some(Dialog::offering("Site", offers, &text::panels(panels)));
+            }
+            KeyCode::Char('d') => {
+                let panels = self
+                    .overview
+                    .as_ref()?
+                    .database
+                    .as_ref()
+                    .map_or(&[][..], |database| &database.panels);
+                self.dialog = Some(Dialog::text("Database", text::panels(panels)));
             }
             KeyCode::Char('h') => {
                 let text = incidents::text(&self.overview.as_ref()?.incidents, &clock::zone());

@@ -10,8 +10,8 @@ use quorate_core::api::admin::{Request, Response};
 use quorate_model::crm;
 use quorate_model::diag::{Diagnostic, Severity, without_repeats};
 use quorate_node::remote::role::Role;
-use quorate_scheduler::faults::{Depth, matrix_with_progress};
-use quorate_status::matrix;
+use quorate_scheduler::faults::Depth;
+use quorate_status::forecast::Forecast;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -24,6 +24,7 @@ pub enum Call {
     Operations(String),
     Details(Subject),
     Faults {},
+    Graphs {},
     Configuration {},
     Preview(Action),
     Perform(Action),
@@ -47,6 +48,7 @@ impl Call {
             | Self::Operations(_)
             | Self::Details(_)
             | Self::Faults {}
+            | Self::Graphs {}
             | Self::Configuration {} => Role::Read,
             Self::Preview(action) | Self::Perform(action) => action.role(),
             // A plan runs agents, and shows whether a guessed secret is the configured one.
@@ -63,14 +65,10 @@ impl Call {
             }
             Self::Details(subject) => json!(subject.details(context, &current)?),
             Self::Faults {} => {
-                let inputs = inputs::live(context)?;
-                matrix::json(&matrix_with_progress(
-                    &inputs.cib,
-                    &inputs.options,
-                    &inputs.surroundings,
-                    Depth::Single,
-                    &mut |_, _| {},
-                ))
+                Forecast::new(&inputs::live(context)?, Depth::Single, &mut |_, _| {}).json()
+            }
+            Self::Graphs {} => {
+                json!({"graphs": quorate_client::readings::graphs(context, &current.local.name)})
             }
             Self::Configuration {} => {
                 json!({"text": crm::mask(&current.text), "revision": current.state.document.revision})

@@ -31,7 +31,7 @@ const LOGIN_BYTES_MAX: usize = 4 << 10;
 const EVENT_INTERVAL: Duration = Duration::from_millis(200);
 const SCRIPT: &str = "text/javascript; charset=utf-8";
 
-const ASSETS: [(&str, &str, &str); 11] = [
+const ASSETS: [(&str, &str, &str); 15] = [
     (
         "/",
         "text/html; charset=utf-8",
@@ -54,6 +54,18 @@ const ASSETS: [(&str, &str, &str); 11] = [
     ("/actions.js", SCRIPT, include_str!("assets/actions.js")),
     ("/panels.js", SCRIPT, include_str!("assets/panels.js")),
     ("/whatif.js", SCRIPT, include_str!("assets/whatif.js")),
+    ("/database.js", SCRIPT, include_str!("assets/database.js")),
+    ("/graphs.js", SCRIPT, include_str!("assets/graphs.js")),
+    (
+        "/uplot.js",
+        SCRIPT,
+        include_str!("assets/uplot/uPlot.iife.min.js"),
+    ),
+    (
+        "/uplot.css",
+        "text/css; charset=utf-8",
+        include_str!("assets/uplot/uPlot.min.css"),
+    ),
     ("/editor.js", SCRIPT, include_str!("assets/editor.js")),
 ];
 

@@ -557,6 +557,10 @@ pub struct PeerView {
     /// For each link: milliseconds since the last answer, `None` if there never was one.
     #[n(3)]
     pub links: Vec<Option<u64>>,
+    /// This node refuses it, because its disk is older than the cluster's record of it.
+    #[n(4)]
+    #[cbor(default)]
+    pub is_stale: bool,
 }
 
 /// A transition that runs.

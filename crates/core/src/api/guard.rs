@@ -14,6 +14,24 @@ pub struct Guard {
     pub addresses: BTreeSet<IpAddr>,
     /// Except for these.
     pub held: BTreeSet<IpAddr>,
+    /// The host takes no clients at these TCP ports.
+    pub ports: BTreeSet<u16>,
+    /// Except at these.
+    pub held_ports: BTreeSet<u16>,
     /// When the exceptions end.
     pub until: Millis,
+}
+
+impl Guard {
+    /// Whether it guards nothing.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.addresses.is_empty() && self.ports.is_empty()
+    }
+
+    /// Whether it has exceptions, which must be renewed.
+    #[must_use]
+    pub fn holds_any(&self) -> bool {
+        !self.held.is_empty() || !self.held_ports.is_empty()
+    }
 }

@@ -1,8 +1,12 @@
 //! What hosts record about the services that clients use. Since protocol version 3.
 
+use std::collections::BTreeMap;
+
 use minicbor::{Decode, Encode};
 
-use crate::api::database::{DatabaseFindings, LoginWithoutTls};
+use crate::api::database::{DatabaseFindings, DatabaseReport, LoginWithoutTls, Restorable};
+use crate::api::network::{NetworkReport, Withdrawal};
+use crate::api::notice::Notices;
 use crate::api::section::SectionKey;
 use crate::base::level::Level;
 
@@ -44,6 +48,12 @@ pub enum Record {
     /// Replaces the host's list of recent refusals. Since protocol version 4.
     #[n(6)]
     LoginsWithoutTls(#[n(0)] Vec<LoginWithoutTls>),
+    /// Adds messages that the owner has been sent. Since protocol version 4.
+    #[n(7)]
+    Notices(#[n(0)] Notices),
+    /// Replaces what the backups can restore. Since protocol version 4.
+    #[n(8)]
+    Restorable(#[n(0)] Restorable),
 }
 
 /// What one host's probes have found. Its times are Unix milliseconds on that host's clock.
@@ -70,6 +80,15 @@ pub struct HostReport {
     /// Measurements.
     #[n(6)]
     pub figures: Vec<Figure>,
+    /// Since protocol version 4.
+    #[n(7)]
+    pub network: Option<NetworkReport>,
+    /// Since protocol version 4.
+    #[n(8)]
+    pub withdrawal: Option<Withdrawal>,
+    /// Since protocol version 4.
+    #[n(9)]
+    pub database: Option<Box<DatabaseReport>>,
 }
 
 /// The first thing that a host lacks to serve the virtual address. Later values are better.
@@ -83,7 +102,7 @@ pub enum Fitness {
     #[default]
     #[n(1)]
     NoProxy,
-    /// The other hosts could not reach the address while this host had it.
+    /// It has withdrawn: its network is bad, or clients were not served while it had a role.
     #[n(2)]
     Unreachable,
     /// Its proxy does not reach the database's writer.
@@ -121,12 +140,15 @@ pub struct ServiceReport {
     /// The probe of this host's instance, while that is started.
     #[n(7)]
     pub instance: Option<Finding>,
-    /// The probe through the virtual address.
+    /// The probe through the virtual address. A site without one has here what a client gets that can use any entrance.
     #[n(8)]
     pub at_address: Option<Finding>,
     /// The hosts that this host's instance counts as members, if the service keeps such a list.
     #[n(9)]
     pub members: Option<Vec<String>>,
+    /// The probes through the entrances, by host. Since protocol version 4.
+    #[n(10)]
+    pub at_entrances: Option<BTreeMap<String, Finding>>,
 }
 
 /// How a service survives the loss of a host.
@@ -264,6 +286,9 @@ pub struct Figure {
     /// In the kind's unit.
     #[n(2)]
     pub value: u64,
+    /// Of a file system that limits them. Since protocol version 4.
+    #[n(3)]
+    pub free_inodes: Option<u64>,
 }
 
 /// The kinds of [`Figure`].
@@ -376,12 +401,16 @@ impl Record {
     #[must_use]
     pub fn level(&self) -> Level {
         match self {
+            Self::Report(report) if report.needs_fourth_level() => Level::FOURTH,
             Self::Report(_)
             | Self::Event { .. }
             | Self::Incident(_)
             | Self::Section { .. }
             | Self::Site(_) => Level::THIRD,
-            Self::Database(_) | Self::LoginsWithoutTls(_) => Level::FOURTH,
+            Self::Database(_)
+            | Self::LoginsWithoutTls(_)
+            | Self::Notices(_)
+            | Self::Restorable(_) => Level::FOURTH,
         }
     }
 }
@@ -401,6 +430,39 @@ impl Finding {
 }
 
 impl HostReport {
+    fn needs_fourth_level(&self) -> bool {
+        let has_inodes = self
+            .figures
+            .iter()
+            .any(|figure| figure.free_inodes.is_some());
+        let has_entrances = self
+            .services
+            .iter()
+            .any(|service| service.at_entrances.is_some());
+        has_inodes
+            || has_entrances
+            || self.network.is_some()
+            || self.withdrawal.is_some()
+            || self.database.is_some()
+    }
+
+    /// Drops what only protocol version 4 can store.
+    pub fn limit_to_third_level(&mut self) {
+        (self.network, self.withdrawal, self.database) = (None, None, None);
+        for service in &mut self.services {
+            service.at_entrances = None;
+        }
+        for figure in &mut self.figures {
+            figure.free_inodes = None;
+        }
+    }
+
+    /// Whether other hosts can use this host's instances.
+    #[must_use]
+    pub fn is_reachable(&self) -> bool {
+        self.fitness != Fitness::NoLink && self.withdrawal != Some(Withdrawal::BadNetwork)
+    }
+
     /// The service of this name.
     #[must_use]
     pub fn service(&self, name: &str) -> Option<&ServiceReport> {
@@ -414,7 +476,7 @@ impl HostReport {
             true => needed.at_address.as_ref().is_some_and(Finding::is_failure),
             false => needed.instance.as_ref().is_none_or(Finding::is_failure),
         };
-        self.fitness == Fitness::NoLink
+        !self.is_reachable()
             || service
                 .needs
                 .iter()

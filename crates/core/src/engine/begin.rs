@@ -102,6 +102,7 @@ impl Engine {
             concerned: Concerned::All,
             reported: Reported::default(),
             refusals: BTreeMap::new(),
+            stale_peers: std::collections::BTreeSet::new(),
             alone: Alone::default(),
             writing: super::hung::Writing::default(),
             departing_since: None,

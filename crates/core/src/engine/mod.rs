@@ -145,6 +145,8 @@ pub struct Engine {
 
     reported: Reported,
     refusals: BTreeMap<NodeName, (Refusal, Millis)>,
+    /// The members whose latest probe came from an old copy of their disk.
+    stale_peers: std::collections::BTreeSet<NodeName>,
     /// What speaks against leading alone.
     alone: Alone,
     writing: Writing,
@@ -372,6 +374,12 @@ impl Engine {
     #[must_use]
     pub fn round_trips(&self) -> Vec<(NodeName, Vec<crate::base::timing::Timing>)> {
         self.contacts.round_trips()
+    }
+
+    /// Whether this node refuses that member, because its disk is an old copy.
+    #[must_use]
+    pub fn is_stale(&self, peer: &NodeName) -> bool {
+        self.stale_peers.contains(peer)
     }
 
     /// When any peer last answered.

@@ -62,10 +62,16 @@ impl Engine {
                 if !matches!(frame.body, Body::Probe(_)) {
                     self.refusals.remove(from);
                 }
+                self.stale_peers.remove(from);
                 self.take(from, link, frame);
             }
             Standing::Refused(refusal) => {
                 if matches!(frame.body, Body::Probe(_)) {
+                    if refusal == Refusal::Stale {
+                        self.stale_peers
+                            .retain(|name| self.roster.by_name(name).is_some());
+                        self.stale_peers.insert(from.clone());
+                    }
                     let refusal = Body::Refusal(refusal, Some(frame.incarnation));
                     self.send(from, Some(link), refusal);
                 } else if matches!(frame.body, Body::RemovalAcknowledged(_)) {

@@ -6,7 +6,7 @@ use super::Node;
 use crate::api::event::Effect;
 use crate::api::guard::Guard;
 use crate::api::message::Message;
-use crate::base::ids::{LogIndex, Millis, NodeName};
+use crate::base::ids::{LogIndex, Millis, NodeName, base};
 use crate::engine::EngineInput;
 use crate::engine::grants::Policy;
 use crate::engine::wire::GrantRequest;
@@ -78,12 +78,8 @@ impl Node {
             self.follow_leases();
         }
         if let Some(guard) = self.changed_guard() {
-            let had_any = self
-                .leases
-                .guard
-                .as_ref()
-                .is_none_or(|it| !it.addresses.is_empty());
-            if !had_any && !guard.addresses.is_empty() {
+            let had_any = self.leases.guard.as_ref().is_none_or(|it| !it.is_empty());
+            if !had_any && !guard.is_empty() {
                 out.remember(GUARDED, Vec::new());
             }
             self.leases.guard = Some(guard.clone());
@@ -154,7 +150,18 @@ impl Node {
                     address.filter(|_| rightful_holder(&self.state, id) == Some(&self.name)),
                 );
             }
-            if !guard.held.is_empty() {
+            for (id, listeners) in lease.terms.listeners.iter().flatten() {
+                guard.addresses.extend(&listeners.addresses);
+                guard.ports.extend(&listeners.ports);
+                // A revoked instance of any resource may still lead clients to where they no longer belong.
+                if lease.revoked.is_empty()
+                    && self.state.held_by(&self.name).any(|held| base(held) == id)
+                {
+                    guard.held.extend(&listeners.addresses);
+                    guard.held_ports.extend(&listeners.ports);
+                }
+            }
+            if guard.holds_any() {
                 let until = self
                     .engine
                     .as_ref()?

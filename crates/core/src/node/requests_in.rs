@@ -107,6 +107,10 @@ impl Node {
                     raft_id: member.raft_id,
                     has_contact: contact.is_some_and(|contact| contact.is_up),
                     links,
+                    is_stale: self
+                        .engine
+                        .as_ref()
+                        .is_some_and(|engine| engine.is_stale(name)),
                 }
             })
             .collect();

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use minicbor::{Decode, Encode};
-use quorate_model::lease::{VOTERS_MIN, covered};
+use quorate_model::lease::{self, VOTERS_MIN, covered};
 
 use crate::api::service::Record;
 use crate::base::bounds::detection_ms;
@@ -32,6 +32,20 @@ pub struct Terms {
     /// How long a grant lasts.
     #[n(2)]
     pub duration_ms: u64,
+    /// By primitive. Since protocol version 4.
+    #[n(3)]
+    pub listeners: Option<BTreeMap<String, Listeners>>,
+}
+
+/// Where a node takes clients only under its lease, and while it runs the primitive.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
+pub struct Listeners {
+    /// TCP ports.
+    #[n(0)]
+    pub ports: BTreeSet<u16>,
+    /// Loopback addresses.
+    #[n(1)]
+    pub addresses: BTreeSet<IpAddr>,
 }
 
 /// The service lease of one boot of a node.
@@ -147,6 +161,14 @@ pub(super) fn set_terms(state: &mut ClusterState) {
     let configured_ms = state
         .option("detection-time")
         .and_then(document::milliseconds);
+    let listeners = lease::listeners(&state.configuration).into_iter();
+    let listeners = BTreeMap::from_iter(
+        listeners
+            .filter(|(id, _)| state.level >= Level::FOURTH && leased.contains_key(id))
+            .map(|(id, lease::Listeners { ports, addresses })| {
+                (id.to_owned(), Listeners { ports, addresses })
+            }),
+    );
     let terms = |(name, status): (&NodeName, &NodeStatus)| {
         // A remote member probes only the leader.
         let is_exempt =
@@ -160,6 +182,7 @@ pub(super) fn set_terms(state: &mut ClusterState) {
                 .map(|(id, address)| ((*id).to_owned(), *address))
                 .collect(),
             voters: voters.clone(),
+            listeners: (!listeners.is_empty()).then(|| listeners.clone()),
             duration_ms: detection_ms(configured_ms.unwrap_or(status.own_detection_ms))
                 .max(LEASE_MS_MIN),
         }
@@ -172,7 +195,16 @@ pub(super) fn set_terms(state: &mut ClusterState) {
             .map_or(terms.resources.is_empty(), |it| it.terms == terms);
         if state.level < Level::THIRD {
             status.lease = None;
-        } else if !is_same && !status.is_released() {
+        } else if status.is_released() {
+            // A lower version cannot store them. The node has no lease, so its listeners stay closed until it returns.
+            if let Some(lease) = status
+                .lease
+                .as_mut()
+                .filter(|_| state.level < Level::FOURTH)
+            {
+                lease.terms.listeners = None;
+            }
+        } else if !is_same {
             let lease = status.lease.get_or_insert_default();
             (lease.terms, lease.set_at) = (terms, state.applied);
             (lease.is_accepted, lease.error) = (false, None);

@@ -42,6 +42,12 @@ pub struct ServiceHistory {
     /// What `quorate up` has applied.
     #[n(2)]
     pub site: Option<String>,
+    /// What the owner has been told. Since protocol version 4.
+    #[n(3)]
+    pub notices: Option<crate::api::notice::Notices>,
+    /// What the backups can restore. Since protocol version 4.
+    #[n(4)]
+    pub restorable: Option<crate::api::database::Restorable>,
 }
 
 /// When one service was served.
@@ -102,8 +108,11 @@ impl NodeStatus {
     }
 
     /// Drops what only protocol version 4 can store. All of it also expires when the node leaves or is fenced.
-    pub(super) fn forget_database(&mut self) {
+    pub(super) fn forget_fourth_level(&mut self) {
         (self.database, self.logins_without_tls) = (None, None);
+        if let Some(received) = &mut self.received {
+            received.report.limit_to_third_level();
+        }
     }
 }
 
@@ -164,6 +173,15 @@ pub fn apply(state: &mut ClusterState, node: &NodeName, record: Record, wall_ms:
             if let Some(status) = state.nodes.get_mut(node) {
                 status.logins_without_tls = (!logins.is_empty()).then(|| Box::new(logins));
             }
+        }
+        Record::Notices(notices) => state
+            .services
+            .get_or_insert_default()
+            .notices
+            .get_or_insert_default()
+            .merge(&notices),
+        Record::Restorable(restorable) => {
+            state.services.get_or_insert_default().restorable = Some(restorable);
         }
         Record::Site(text) => state.services.get_or_insert_default().site = Some(text),
         Record::Incident(incident) => {
@@ -409,6 +427,8 @@ mod tests {
         for record in [
             Record::Database(crate::api::database::DatabaseFindings::default()),
             Record::LoginsWithoutTls(vec![login]),
+            Record::Notices(crate::api::notice::Notices::default()),
+            Record::Restorable(crate::api::database::Restorable::default()),
         ] {
             assert_eq!(record.level(), Level::FOURTH);
             apply(&mut state, &"a".into(), record, 0);

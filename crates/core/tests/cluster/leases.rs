@@ -15,10 +15,11 @@ location disk-first disk 200: n2
 location disk-second disk 100: n1
 ";
 
+fn device(name: &&str) -> String {
+    format!("primitive st-{name} stonith:fence_ipmilan params ip={name} pcmk_host_list={name}\n")
+}
+
 fn after_pulled_cord(nodes: &[&str], more: &str, lost: &str) -> Cluster {
-    let device = |it| {
-        format!("primitive st-{it} stonith:fence_ipmilan params ip={it} pcmk_host_list={it}\n")
-    };
     let text = String::from_iter(nodes.iter().map(device)) + RESOURCES + more;
     let timing = Timing {
         watchdog_ms: Some(15_000),
@@ -47,6 +48,37 @@ fn only_the_leased_resource_moves_and_not_before_its_guard_has_expired() {
     cluster.run(25_000);
     assert_eq!(cluster.count("disk start"), 1);
     assert!(cluster.count("st-n2 off") > 1, "fencing is not repeated");
+}
+
+#[test]
+fn a_lost_node_has_closed_its_listeners_before_a_leased_resource_moves() {
+    let proxy = "primitive proxy Dummy meta requires=lease lease-listeners=\"8080 127.0.0.2\"
+clone proxies proxy
+location not-on-n3 proxies -inf: n3
+";
+    let text = String::from_iter(THREE.iter().map(device)) + RESOURCES + proxy;
+    let mut cluster = Cluster::with_timing(&THREE, &text, Timing::default());
+    cluster.run(6_000);
+    let ports = |cluster: &Cluster, name: &str| {
+        let guard = &cluster.hosts[name].guard;
+        [&guard.ports, &guard.held_ports].map(|ports| ports.contains(&8080))
+    };
+    assert_eq!(
+        THREE.map(|name| ports(&cluster, name)),
+        [[true, true], [true, true], [true, false]]
+    );
+    assert!(
+        cluster.hosts["n1"]
+            .guard
+            .held
+            .contains(&[127, 0, 0, 2].into())
+    );
+    cluster.dead_bmcs.insert("st-n2".to_owned());
+    cluster.cut("n2");
+    cluster.run(4_000);
+    let moved_at = 1_000_000 + cluster.at("ip start n1");
+    assert!(cluster.hosts["n2"].guard.until.0 < moved_at);
+    assert!(cluster.hosts["n1"].guard.until.0 > moved_at);
 }
 
 #[test]

@@ -388,8 +388,8 @@ impl Cluster {
                     .hosts
                     .values()
                     .filter(|host| host.active.contains(&call.resource));
-                // The one that the tests clone.
-                let is_clone = call.resource == "mq";
+                // Those that the tests clone.
+                let is_clone = ["mq", "proxy"].contains(&call.resource.as_str());
                 assert!(
                     is_clone || holders.count() == 1,
                     "{} twice\n{}",

@@ -148,7 +148,7 @@ impl Endpoint {
         Self {
             address: Address::Tcp {
                 host: workstation.virtual_address(),
-                port: 3306,
+                port: workstation.way_in().port(3306),
             },
             trusted: Some(workstation.path(Workstation::TRUSTED)),
         }

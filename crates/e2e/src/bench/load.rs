@@ -28,6 +28,8 @@ const FAILED_CHECKS: &str = "echo 'show stat -1 4 -1' | socat - /run/haproxy-adm
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 enum Part {
     Database,
+    Paths,
+    Activity,
     Appliers,
     Connections,
     Queues,
@@ -73,6 +75,12 @@ impl Load {
         let runs = |part| self.only.is_none_or(|it| it == part);
         if runs(Part::Database) {
             self.database(&program).map_err(describe)?;
+        }
+        if runs(Part::Paths) {
+            super::paths::measure(&program, self.runs).map_err(describe)?;
+        }
+        if runs(Part::Activity) {
+            super::activity::measure(&program).map_err(describe)?;
         }
         if runs(Part::Appliers) {
             super::appliers::measure(&program, self.runs).map_err(describe)?;

@@ -1,15 +1,18 @@
 //! `cargo xtask bench failover`: how long the database is away, in numbers that can be compared.
 
+mod activity;
 mod appliers;
 mod footprint;
 mod galera;
 mod hardware;
 mod latency;
 pub(crate) mod load;
+mod paths;
 mod policy;
 mod results;
 mod sysbench;
 mod up;
+mod zones;
 
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -49,6 +52,8 @@ enum What {
     Load(load::Load),
     /// The time of `quorate up`, for a new site and without changes.
     Up(up::Up),
+    /// A commit's time and the outages on a site in three zones.
+    Zones(zones::Zones),
 }
 
 /// Outages of the demo's database.
@@ -119,6 +124,7 @@ impl Bench {
             What::Backup(backup) => backup.measure(),
             What::Load(load) => load.measure(),
             What::Up(up) => up.measure(),
+            What::Zones(zones) => zones.measure(),
         }
     }
 }

@@ -82,6 +82,7 @@ pub struct Case {
     #[serde(default)]
     pub(crate) place: Place,
     pub(crate) fenced: Option<Fenced>,
+    pub(crate) predicted: Option<String>,
     pub(crate) rejoins_by: Option<Transfer>,
     #[serde(default)]
     pub(crate) may_lose_data: bool,

@@ -25,6 +25,10 @@ pub enum SiteKind {
     DatabaseUnfenced,
     /// The `openstack` blueprint with Keystone as its only API.
     Keystone,
+    /// The `mariadb` blueprint on three rented servers in three zones, without a virtual address.
+    Rented,
+    /// The same with Keystone, on two controllers and a tiebreaker.
+    RentedKeystone,
     /// A whole cloud.
     Openstack,
     /// MariaDB on a shared disk with Debian's agents, and a witness.
@@ -52,7 +56,11 @@ impl SiteKind {
     pub(crate) fn plan(self) -> Box<dyn Plan> {
         let galera = |setup| Box::new(GaleraPlan { site: self, setup });
         match self {
-            Self::Database | Self::DatabaseUnfenced | Self::Keystone => galera(Setup::Site),
+            Self::Database
+            | Self::DatabaseUnfenced
+            | Self::Keystone
+            | Self::Rented
+            | Self::RentedKeystone => galera(Setup::Site),
             Self::DebianGalera => galera(Setup::Stock(stock::Options {
                 sst: Sst::Rsync,
                 entry: Entry::Proxy,
@@ -85,7 +93,7 @@ impl SiteKind {
     /// How long a node may be silent. Busy or emulated hosts need longer.
     pub(crate) fn detection_ms(self) -> u64 {
         match self {
-            Self::Keystone | Self::Openstack => 3000,
+            Self::Keystone | Self::RentedKeystone | Self::Openstack => 3000,
             Self::Vm | Self::VmPair => 5000,
             _ => 1000,
         }

@@ -44,6 +44,7 @@ pub const ROLES: &[(&str, &str)] = &[
     ("witness", "The third voter"),
     ("writer, leader", "The database's writer and the cluster's leader, when the case first names them"),
     ("hit, spared", "The server that the first step affects, and the other one"),
+    ("workstation", "For a command: the operator's machine, in the directory of the site file"),
     ("servers, all", "Several hosts, as is a list with commas"),
     ("any", "The first running host on which the step succeeds. It is repeated until one does"),
 ];

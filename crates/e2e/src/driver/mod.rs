@@ -5,11 +5,14 @@
 //! that hold for all of its cases. The gate, the demo, the soak and the benchmarks differ only in the cases that they choose.
 
 mod credentials;
+mod forecast;
 mod plan;
 mod roles;
 mod round;
 mod steps;
 mod update;
+
+pub use update::update_packages;
 
 use std::time::{Duration, Instant};
 
@@ -149,6 +152,7 @@ pub(crate) fn run(
     let mut round = Round::new(case, scenario, progress)?;
     round.perform(scenario, &case.given)?;
     scenario.prepare(&mut round)?;
+    let predicted = round.predict(scenario)?;
     let lost_before = scenario.judge().lost();
     scenario.lab().slow_boots()?;
     round.begin();
@@ -169,6 +173,9 @@ pub(crate) fn run(
     ));
 
     round.record_clients(scenario);
+    predicted
+        .iter()
+        .for_each(|predicted| round.compare(predicted));
     round.result.active_after = scenario.active()?.name().to_owned();
     round.result.fenced = round.mark.fenced(scenario.lab());
     [

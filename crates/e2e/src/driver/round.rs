@@ -136,9 +136,13 @@ impl Mark {
         let mut fenced: Vec<(f64, String)> = Vec::new();
         for host in lab.hosts() {
             let log = host.power_log();
-            let first = log
-                .iter()
-                .find(|(at, what)| *at >= self.wall_s && is_fencing(what));
+            // A host that has crashed is off already, so its fencing only switches it on. For a running host, that changes nothing.
+            let has_ended = self.has_ended(host);
+            let first = log.iter().find(|(at, what)| {
+                *at >= self.wall_s
+                    && is_fencing(what)
+                    && (!what.starts_with("set power 1") || has_ended)
+            });
             fenced.extend(first.map(|(at, _)| (*at, host.name().to_owned())));
         }
         fenced.sort_by(|a, b| a.0.total_cmp(&b.0));
@@ -157,7 +161,7 @@ impl Mark {
     }
 }
 
-/// A line of a power log that tells of the host's power being switched through its BMC.
+/// A line of a power log that tells of the host being switched through its BMC.
 pub(crate) fn is_fencing(line: &str) -> bool {
     line.starts_with("set ") && line.contains("(bmc")
 }

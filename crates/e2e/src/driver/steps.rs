@@ -71,6 +71,20 @@ impl Round<'_> {
         repeats: bool,
     ) -> Result<String, LabError> {
         let (variables, mut output) = (self.environment(scenario, line)?, String::new());
+        if list == "workstation" {
+            let patience = if repeats {
+                scenario.pace().patience
+            } else {
+                Duration::ZERO
+            };
+            insist(patience, 500, || {
+                scenario
+                    .workstation()?
+                    .shell(line, &variables)
+                    .map(|text| output = text)
+            })?;
+            return Ok(output.trim().to_owned());
+        }
         let limit = if list == "any" {
             ANSWER_MAX
         } else {
@@ -118,6 +132,9 @@ impl Round<'_> {
                 variable,
             } => {
                 let output = self.command(scenario, hosts, line, false)?;
+                output
+                    .lines()
+                    .for_each(|line| self.say(&format!("         | {line}")));
                 self.variables
                     .extend(variable.clone().map(|name| (name, output)));
             }
@@ -224,7 +241,9 @@ impl Round<'_> {
                 scenario.workstation()?.install(host, &[name])
             })?,
             Step::Install(application) => scenario.judge().install(*application)?,
-            Step::UpdatePackages => update::rebuild_and_install(scenario)?,
+            Step::UpdatePackages => {
+                update::update_packages(scenario.lab(), scenario.workstation()?)?;
+            }
             Step::RenewCertificates => credentials::renew(scenario)?,
             Step::RotateCa => credentials::rotate(scenario)?,
             Step::Setup(_) => unreachable!("`perform` does this"),

@@ -1,8 +1,9 @@
 //! A rolling update to packages that are rebuilt with a later version.
 
 use quorate_lab::run::{command, run};
+use quorate_lab::{Lab, LabError};
 
-use super::{Done, Scenario};
+use crate::Workstation;
 use crate::wait::failure;
 
 /// One for each kind of server.
@@ -30,22 +31,22 @@ const LEFT_BEHIND: &str = r#"suffix=$1; shift
     ls -l /proc/[0-9]*/exe 2>/dev/null | grep deleted
     true"#;
 
-pub(super) fn rebuild_and_install(on: &dyn Scenario) -> Done {
-    let (Some(workstation), Some(distribution)) = (on.workstation().ok(), on.lab().distribution()?)
-    else {
-        return Err(failure("the hosts have no package mirror"));
-    };
+/// Rebuilds the servers' packages, and runs `quorate up --upgrade`.
+pub fn update_packages(lab: &Lab, workstation: &Workstation) -> Result<(), LabError> {
+    let distribution = lab
+        .distribution()?
+        .ok_or_else(|| failure("the hosts have no package mirror"))?;
     let now = std::time::UNIX_EPOCH.elapsed().unwrap_or_default();
     let suffix = format!("+lab{}", now.as_secs());
     run(command(["sh", "-c", REBUILD, "sh"])
-        .args([distribution.mirror(), on.lab().updates()])
+        .args([distribution.mirror(), lab.updates()])
         .arg(&suffix)
         .args(PACKAGES))?;
     let mut up = workstation.up(&["--yes", "--upgrade"]);
     if !(up.stdout(std::io::stderr()).status()).is_ok_and(|it| it.success()) {
         return Err(failure("`quorate up --upgrade` failed"));
     }
-    on.lab().hosts().iter().try_for_each(|host| {
+    lab.hosts().iter().try_for_each(|host| {
         let words = ["sh", "-c", LEFT_BEHIND, "sh", &suffix];
         match host.run(words.into_iter().chain(PACKAGES))?.trim() {
             "" => Ok(()),

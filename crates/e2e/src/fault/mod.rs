@@ -27,7 +27,17 @@ const WORN: Wear = Wear {
     mtu: None,
 };
 const LOSSY: Wear = Wear {
-    loss_percent: 20,
+    loss_percent: 25,
+    ..Wear::DEAD
+};
+const NARROW: Wear = Wear {
+    loss_percent: 0,
+    mtu: Some(1400),
+    ..Wear::DEAD
+};
+const SLOW: Wear = Wear {
+    loss_percent: 0,
+    delay_ms: 200,
     ..Wear::DEAD
 };
 
@@ -117,10 +127,15 @@ catalogue! {
     Cut(Vec<Link>) "cut LINKS" "Cables are pulled: one by its name, `heartbeats`, `paths` or `all`";
     Deaf(Vec<Link>) "deaf LINKS" "The host receives nothing";
     Mute(Vec<Link>) "mute LINKS" "Nothing that it sends arrives";
-    Lossy(Vec<Link>) "lossy LINKS" "A fifth of the packets to it are lost";
+    Lossy(Vec<Link>) "lossy LINKS" "A quarter of the packets to it are lost";
+    DropLarge(Vec<Link>) "drop-large LINKS" "Packets above 1,400 bytes are lost without notice";
+    Delay(Vec<Link>) "delay LINKS" "Each packet takes a fifth of a second";
     Degrade(Vec<Link>) "degrade LINKS" "Some packets are lost, doubled or reordered";
     Separate(Vec<Link>) "separate LINKS" "Hosts with this fault do not reach each other, but all others";
+    Isolate "isolate" "Its zone is cut off from the others and from the clients. Its link stays up";
     Block(String) "block PORT" "It drops the packets of a TCP port, or with `address` those for the virtual address";
+
+    Firewall "firewall" "On its service link, only ssh, ping and existing connections come in";
 
     Kill(String) "kill PROCESS" "SIGKILL for a program, a unit, `daemon` or `supervisor`";
     Hang(String) "hang PROCESS" "SIGSTOP";
@@ -141,6 +156,9 @@ catalogue! {
     BrokenDisk "broken-disk" "Writes to it fail until the next boot";
     ProtectSbd "protect-sbd" "Writes to the SBD disk fail";
     Fill(String) "fill DIRECTORY" "Its file system is full";
+    UseInodes(String) "use-inodes DIRECTORY" "Its file system has no free inodes";
+    DamagePage "damage-page" "A page of the database's largest table is overwritten, and the server crashes. The repair reads all tables";
+    DeleteLogs "delete-logs" "The database's binary logs are removed, and the server crashes";
     Stall(String) "stall DIRECTORY" "Writes to the file system that is mounted there wait";
     ReadOnly(String) "read-only DIRECTORY" "Only the files that are open can be written";
     Empty(String) "empty DIRECTORY" "Its contents are deleted";
@@ -167,8 +185,11 @@ impl Fault {
             Self::Deaf(links) => wear(links, Wear::default(), Wear::DEAD),
             Self::Mute(links) => wear(links, Wear::DEAD, Wear::default()),
             Self::Lossy(links) => wear(links, Wear::default(), LOSSY),
+            Self::DropLarge(links) => wear(links, NARROW, NARROW),
+            Self::Delay(links) => wear(links, SLOW, SLOW),
             Self::Degrade(links) => wear(links, WORN, WORN),
             Self::Separate(links) => links.iter().try_for_each(|link| host.keep_apart(*link)),
+            Self::Isolate => zone_of(host)?.isolate(),
             Self::SlowDisk => host.slow_disk(Stalls::SHORT),
             Self::StallingDisk => host.slow_disk(Stalls::LONG),
             Self::HungDisk => host.hang_disk(),
@@ -202,9 +223,12 @@ impl Fault {
             | Self::Deaf(links)
             | Self::Mute(links)
             | Self::Lossy(links)
+            | Self::DropLarge(links)
+            | Self::Delay(links)
             | Self::Degrade(links)
             | Self::Separate(links) => links.iter().try_for_each(|link| host.plug(*link)),
             Self::SlowDisk | Self::StallingDisk | Self::HungDisk => host.fast_disk(),
+            Self::Isolate => zone_of(host)?.reconnect(),
             Self::Stall(_) => data_disk::resume(host),
             Self::Reset | Self::Reboot | Self::Freeze | Self::BrokenDisk => Ok(()),
             Self::FullDisk => when_up(host, || host.make_room()),
@@ -224,6 +248,7 @@ impl Fault {
             | Self::Trap(text)
             | Self::Drift(text)
             | Self::Fill(text)
+            | Self::UseInodes(text)
             | Self::ReadOnly(text)
             | Self::Empty(text)
             | Self::Edit(text)
@@ -237,6 +262,11 @@ impl Fault {
         let line = format!("{verb}_{} \"$argument\"{ending}", self.name());
         script::run(host, Library::Faults, &line, &variables, SCRIPT_MAX).map(drop)
     }
+}
+
+fn zone_of(host: &Host) -> Result<&quorate_lab::Zone, LabError> {
+    host.zone()
+        .ok_or_else(|| crate::wait::failure("this site has no zones"))
 }
 
 /// Repeats `work` if the host was fenced meanwhile.

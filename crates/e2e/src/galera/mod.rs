@@ -1,16 +1,18 @@
 //! Galera on the hosts of a lab: with Quorate's agents as [`quorate up`](Site) builds it, or with [Debian's agents](stock).
 
 pub(crate) mod keepalived;
+pub mod rented;
 mod site;
 pub mod stock;
 
-use quorate_lab::{Host, Lab, LabError, VIRTUAL_ADDRESS};
+use quorate_lab::{Host, Lab, LabError};
 
 pub use site::{Services, Site};
 
 use crate::Workstation;
 pub use crate::agents::Agents;
 use crate::client::Target;
+use crate::workstation::WayIn;
 
 /// The database hosts, named as in the examples.
 pub const CONTROLLERS: [&str; 2] = ["controller01", "controller02"];
@@ -49,11 +51,12 @@ impl Setup {
 /// How the client reaches the database: with TLS, if `quorate up` has built it.
 #[must_use]
 pub fn target(lab: &Lab) -> Target {
-    let trusted = Workstation::directory(lab).join(Workstation::TRUSTED);
+    let directory = Workstation::directory(lab);
+    let (trusted, way) = (directory.join(Workstation::TRUSTED), WayIn::of(&directory));
     Target {
         trusted: trusted.exists().then_some(trusted),
-        address: VIRTUAL_ADDRESS.to_owned(),
-        port: 3306,
+        port: way.port(3306),
+        address: way.address,
         user: USER.to_owned(),
         password: PASSWORD.to_owned(),
         database: USER.to_owned(),

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use quorate_lab::run::run;
-use quorate_lab::{BMC_PASSWORD, Lab, LabError, LabOptions, VIRTUAL_ADDRESS};
+use quorate_lab::{BMC_PASSWORD, Lab, LabError, LabOptions};
 
 use super::{CLIENT_SCHEMA, CONTROLLERS, PASSWORD, TIEBREAKER, USER};
 use crate::scenario::galera::BANK_SCHEMA;
@@ -63,12 +63,22 @@ impl<'l> Site<'l> {
     /// Writes the site file and its secrets.
     pub fn write(&self, services: Services, detection_ms: u64) -> Result<(), LabError> {
         let (lab, workstation) = (self.lab, &self.workstation);
-        let (kind, first_unused) = match services {
-            Services::Database => ("mariadb", "[services.app]"),
-            Services::Keystone => ("openstack", "[services.placement]"),
+        let kind = match services {
+            Services::Database => "mariadb",
+            Services::Keystone => "openstack",
         };
         let controllers = [lab.host(CONTROLLERS[0])?, lab.host(CONTROLLERS[1])?];
         workstation.blueprint(kind, &controllers, Some(lab.host(TIEBREAKER)?))?;
+        self.adapt(services, detection_ms)
+    }
+
+    /// Replaces a blueprint's services with the database of the lab's clients.
+    pub(super) fn adapt(&self, services: Services, detection_ms: u64) -> Result<(), LabError> {
+        let workstation = &self.workstation;
+        let first_unused = match services {
+            Services::Database => "[services.app]",
+            Services::Keystone => "[services.placement]",
+        };
         workstation.set_detection(detection_ms)?;
         let text = workstation.read("site.toml")?;
         let kept = text.split(first_unused).next().unwrap_or_default();
@@ -79,21 +89,33 @@ impl<'l> Site<'l> {
         workstation.write("site.secrets.toml", &secrets)
     }
 
-    /// Runs `quorate up`, and creates the workloads' tables through the virtual address.
+    /// Runs `quorate up`, and creates the workloads' tables  as a client.
     pub fn up(&self) -> Result<(), LabError> {
         self.workstation.build()?;
         self.workstation.render_clients()?;
+        let _balancer = super::rented::Balancer::start(&self.workstation)?;
         self.sql(&format!("{CLIENT_SCHEMA}; {BANK_SCHEMA}"))
             .map(drop)
     }
 
-    /// Runs statements as a client of the virtual address, and returns their rows. A client that hangs ends with status 124.
+    /// Runs statements as a client, and returns their rows. A client that hangs ends with status 124.
     pub fn sql(&self, statements: &str) -> Result<String, LabError> {
         let mut client = self
             .workstation
             .command(["timeout", "120", "mariadb", "--no-defaults"]);
         client.args(["--ssl-ca", Workstation::TRUSTED]);
-        client.args(["-h", VIRTUAL_ADDRESS, "-u", USER, "-NBe", statements, USER]);
+        let way = self.workstation.way_in();
+        client.args([
+            "-h",
+            &way.address,
+            "-P",
+            &way.port(3306).to_string(),
+            "-u",
+            USER,
+            "-NBe",
+            statements,
+            USER,
+        ]);
         run(client.env("MYSQL_PWD", PASSWORD))
     }
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::io::{BufRead, BufReader};
 use std::process::{Child, Command, Stdio};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use quorate_lab::run::run;
@@ -18,6 +19,7 @@ use crate::publisher::Publisher;
 use crate::wait::failure;
 
 const PYTHON_CLIENTS: &str = include_str!("../../assets/judge.py");
+const LISTED_TOKENS: &str = "listed-tokens";
 const TABLE: &str =
     "CREATE TABLE IF NOT EXISTS judge (n BIGINT UNSIGNED PRIMARY KEY) ENGINE = InnoDB";
 
@@ -56,7 +58,7 @@ fn target(workstation: &Workstation, user: &str, password: String) -> Target {
     Target {
         trusted: Some(workstation.path(Workstation::TRUSTED)).filter(|file| file.exists()),
         address: workstation.virtual_address(),
-        port: 3306,
+        port: workstation.way_in().port(3306),
         user: user.to_owned(),
         password,
         database: user.to_owned(),
@@ -71,8 +73,14 @@ impl Judge<'_> {
     fn python(&self, verb: &str) -> Result<Command, LabError> {
         let workstation = self.site()?;
         let mut command = workstation.python("judge")?;
-        let address = workstation.virtual_address();
-        command.args(["-u", "-c", PYTHON_CLIENTS, &address, verb]);
+        let way = workstation.way_in();
+        let addresses = if verb == LISTED_TOKENS {
+            self.entrances()?.join(",")
+        } else {
+            way.address.clone()
+        };
+        command.env("PORT_OFFSET", way.port(0).to_string());
+        command.args(["-u", "-c", PYTHON_CLIENTS, &addresses, verb]);
         Ok(command)
     }
 
@@ -86,6 +94,51 @@ impl Judge<'_> {
         let history = History::clone(&client);
         self.add("rows", Source::Sql(client), history, Workload::ROWS.pause);
         Ok(())
+    }
+
+    /// The servers' addresses, as `quorate render --client` has listed them.
+    fn entrances(&self) -> Result<Vec<String>, LabError> {
+        let records = self.site()?.read("client/dns.zone")?;
+        Ok(records
+            .lines()
+            .filter_map(|line| Some(line.split_once(" IN A ")?.1.to_owned()))
+            .collect())
+    }
+
+    /// Starts the clients that go to the next entrance after each failure.
+    pub(super) fn start_listed(&self, has_keystone: bool) -> Result<(), LabError> {
+        const WORKLOAD: Workload = Workload {
+            table: "judge_listed",
+            pause: Duration::from_millis(100),
+            keeps_connection: true,
+            write_max: Duration::from_secs(2),
+            ..Workload::ROWS
+        };
+        let first = own_target(self.site()?)
+            .ok_or_else(|| failure("the site has no account for the judge"))?;
+        client::query(
+            &self.lab.namespace_file(),
+            first.clone(),
+            &TABLE.replace("judge", WORKLOAD.table),
+        )?;
+        let (addresses, turn) = (self.entrances()?, AtomicUsize::new(0));
+        let next = move || Target {
+            address: addresses[turn.fetch_add(1, Ordering::Relaxed) % addresses.len()].clone(),
+            ..first.clone()
+        };
+        let client = Client::with(
+            &self.lab.namespace_file(),
+            Arc::new(next),
+            WORKLOAD,
+            first_number(),
+        );
+        let history = History::clone(&client);
+        self.add(super::LISTED, Source::Sql(client), history, WORKLOAD.pause);
+        if has_keystone {
+            self.start_python(LISTED_TOKENS, 2)
+        } else {
+            Ok(())
+        }
     }
 
     pub(super) fn start_python(&self, verb: &'static str, pause_s: u64) -> Result<(), LabError> {

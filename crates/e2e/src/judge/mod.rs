@@ -26,6 +26,9 @@ use crate::history::{History, Outage};
 use crate::publisher::Publisher;
 use crate::wait::{failure, until};
 
+/// The SQL client that has the list of a site's entrances.
+pub(crate) const LISTED: &str = "listed";
+
 const UNTOLD_MAX: Duration = Duration::from_secs(20);
 const REPAIR_MAX: Duration = Duration::from_secs(120);
 /// Longer than any client's pause. `status` is asked only after such a gap.
@@ -90,6 +93,9 @@ impl<'l> Judge<'l> {
         }
         if has("keystone.admin")? {
             judge.start_python("tokens", 2)?;
+        }
+        if workstation.way_in().is_balancer {
+            judge.start_listed(has("keystone.admin")?)?;
         }
         judge.begin_counting()?;
         for host in lab.hosts() {

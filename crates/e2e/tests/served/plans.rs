@@ -18,6 +18,7 @@ fn mistakes_leave_the_site_as_it_was() {
         scene.case("inputs that would not work", bad_inputs);
         scene.case("two runs, and older files", stale_files);
         scene.case("a setting that stops clients", taken_back);
+        scene.case("settings that make data unreachable", unreachable_data);
     });
 }
 
@@ -179,6 +180,32 @@ fn taken_back(scene: &Scene<'_>) {
         scene.edit(SITE, &option, "[mariadb]");
     }
     scene.up(&[], 0, "No changes");
+}
+
+fn unreachable_data(scene: &Scene<'_>) {
+    let option = "[mariadb]\nlower_case_table_names = 1";
+    scene.refuses(
+        (SITE, "[mariadb]", option),
+        &["--yes"],
+        1,
+        "fixed when the data is created",
+    );
+    let create = "CREATE DATABASE hidden; CREATE TABLE hidden.parts (n INT PRIMARY KEY) PARTITION BY HASH (n) PARTITIONS 2";
+    scene.servers()[0].run(["mariadb", "-e", create]).unwrap();
+    for (line, lost) in [
+        ("partition = \"OFF\"", "hidden.parts"),
+        ("ignore_db_dirs = \"hidden\"", "hidden"),
+    ] {
+        let option = format!("[mariadb]\n{line}");
+        scene.edit(SITE, "[mariadb]", &option);
+        scene.up(&[], 1, &format!("the server cannot open {lost}"));
+        for server in scene.servers() {
+            server
+                .run(["mariadb", "-e", "SELECT * FROM hidden.parts"])
+                .unwrap();
+        }
+        scene.edit(SITE, &option, "[mariadb]");
+    }
 }
 
 fn other_software(scene: &Scene<'_>) {

@@ -35,6 +35,10 @@ impl Linter<'_> {
                     "its address is not one literal IP address on one node".to_owned(),
                     "write the address without a rule, and do not clone the resource",
                 ),
+                Err(Unfit::Listeners) => (
+                    "its `lease-listeners` are not all ports or loopback addresses".to_owned(),
+                    "write them without a rule, such as lease-listeners=\"8080 127.0.0.2\"",
+                ),
                 Ok(_) if self.lacks_voters() && !self.facts.members.is_empty() => (
                     "a lease needs three voters".to_owned(),
                     "add a third voter: `quorate join --witness`",

@@ -27,6 +27,7 @@ pub const META: &[KnownOption] = &[
     applied("critical", Boolean, "true", "a failure may move the resources that this one is colocated with"),
     applied("requires", REQUIREMENTS, "fencing", "what must be true before the resource starts"),
     applied("lease-address", Text, "", "with `requires=lease`, the IP address that a node may use only under its lease; IPaddr2, IPaddr and IPv6addr need none"),
+    applied("lease-listeners", Text, "", "with `requires=lease`, TCP ports and loopback addresses at which a node takes clients only under its lease, separated by spaces"),
     applied("migration-threshold", Score, "INFINITY", "failures after which the resource leaves the node"),
     applied("health-url", Text, "", "URL at which a started resource answers once it is ready; `quorate reboot` waits for it, with the node's name for `{node}` and its service address for `{address}`"),
     applied("failure-timeout", Time, "0", "time after which failures expire"),

@@ -225,7 +225,7 @@ impl Surroundings {
                 && !views(configuration)
                     .iter()
                     .any(|view| view.agent_type() == "galera"),
-            virtual_addresses: parameters(configuration, &["IPaddr2", "IPaddr"], "ip"),
+            virtual_addresses: parameters(configuration, &["IPaddr2", "IPaddr", "address"], "ip"),
             vhost: parameters(configuration, &["rabbitmq-server-ha"], "default_vhost")
                 .into_iter()
                 .chain(site_vhost(configuration))

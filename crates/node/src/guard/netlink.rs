@@ -12,13 +12,16 @@ const TABLE: &[u8] = b"quorate_lease\0";
 
 const SUBSYSTEM: u16 = 10;
 const ERROR: u16 = 2;
+const DONE: u16 = 3;
 const BATCH_BEGIN: u16 = 16;
 const BATCH_END: u16 = 17;
 const DELETE_TABLE: u16 = SUBSYSTEM << 8 | 2;
+const GET_RULES: u16 = SUBSYSTEM << 8 | 7;
 const NEW_ELEMENTS: u16 = SUBSYSTEM << 8 | 12;
 const DELETE_ELEMENTS: u16 = SUBSYSTEM << 8 | 14;
 
 const REQUEST: u16 = 1;
+const DUMP: u16 = 0x300;
 const NESTED: u16 = 0x8000;
 
 const TABLE_NAME: u16 = 1;
@@ -118,6 +121,29 @@ impl Socket {
             SocketFlags::CLOEXEC,
             protocol,
         )?))
+    }
+
+    /// The rules of the guard's tables, in all families.
+    pub fn count_rules(self) -> io::Result<usize> {
+        let mut request = message(GET_RULES, 0, &attribute(TABLE_NAME, TABLE));
+        request[6..8].copy_from_slice(&(REQUEST | DUMP).to_ne_bytes());
+        rustix::net::send(&self.0, &request, SendFlags::empty())?;
+        let (mut count, mut buffer) = (0, vec![0_u8; 32 << 10]);
+        loop {
+            // The kernel has queued each part of the answer by the time that the call before has returned.
+            let (length, _) = rustix::net::recv(&self.0, &mut buffer[..], RecvFlags::DONTWAIT)?;
+            let mut rest = &buffer[..length];
+            while let Some(&[a, b, c, d, low, high]) = rest.first_chunk() {
+                if [DONE, ERROR].contains(&u16::from_ne_bytes([low, high])) {
+                    return Ok(count);
+                }
+                count += 1;
+                let bytes = (u32::from_ne_bytes([a, b, c, d]) as usize)
+                    .max(1)
+                    .next_multiple_of(4);
+                rest = rest.get(bytes..).unwrap_or_default();
+            }
+        }
     }
 
     /// The kernel processes a batch within the call that sends it, and answers only with errors.

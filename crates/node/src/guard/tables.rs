@@ -9,6 +9,7 @@ use quorate_core::api::guard::Guard;
 
 use super::netlink::{Batch, Family, Socket};
 use crate::clock;
+use quorate_core::base::ids::Millis;
 
 const RULES: &str = include_str!("tables.nft");
 
@@ -20,35 +21,57 @@ const MARGIN_MS: u64 = TICKET_MS + 20;
 /// Attempts after the rules were loaded.
 const ATTEMPTS: usize = 10;
 
+/// How often the rules are counted.
+const COUNT_EVERY_MS: u64 = 900;
+
 /// The kernel's guard.
 #[derive(Default)]
 pub struct Tables {
     socket: Option<Socket>,
     /// Whether this process has loaded the rules or removed them.
     is_loaded: Option<bool>,
+    counted_at: Millis,
+    /// What the sets have.
+    written: Option<Guard>,
 }
 
 impl Tables {
     /// Replaces the guard.
     pub fn write(&mut self, guard: &Guard) -> io::Result<()> {
-        if guard.addresses.is_empty() {
+        let written = self.written.take();
+        if guard.is_empty() {
             self.remove();
             return Ok(());
         }
+        let has_rules = self.has_rules();
+        // Each change makes other programs that are reading a ruleset begin again, so there is none without need.
+        let is_current = has_rules && !guard.holds_any() && written.as_ref() == Some(guard);
         // An earlier daemon's tables are renewed before `nft` takes its time.
-        if self
-            .renew(guard, || ())
-            .or_else(|_| self.renew(guard, || ()))
-            .is_ok()
-            && self.is_loaded == Some(true)
-        {
-            return Ok(());
+        let is_renewed = is_current
+            || self
+                .renew(guard, || ())
+                .or_else(|_| self.renew(guard, || ()))
+                .is_ok();
+        if !(is_renewed && has_rules) {
+            load()?;
+            self.is_loaded = Some(true);
+            (1..ATTEMPTS).fold(self.renew(guard, || ()), |result, _| {
+                result.or_else(|_| self.renew(guard, || ()))
+            })?;
         }
-        load()?;
-        self.is_loaded = Some(true);
-        (1..ATTEMPTS).fold(self.renew(guard, || ()), |result, _| {
-            result.or_else(|_| self.renew(guard, || ()))
-        })
+        self.written = Some(guard.clone());
+        Ok(())
+    }
+
+    /// Whether this process has loaded the rules, and they were all there a moment ago. `nft flush table` leaves only the sets.
+    fn has_rules(&mut self) -> bool {
+        let now = clock::mono();
+        if self.is_loaded != Some(true) || now.since(self.counted_at) < COUNT_EVERY_MS {
+            return self.is_loaded == Some(true);
+        }
+        self.counted_at = now;
+        let found = Socket::open().and_then(Socket::count_rules);
+        found.is_ok_and(|count| count == RULES.matches("\nadd rule ").count())
     }
 
     /// Fills the sets. `delay` runs between the reading of the clock and the request, where a test stands in for a freeze.
@@ -69,6 +92,23 @@ impl Tables {
             // A timeout that rounds to no tick would never expire.
             if left_ms >= TICKET_MS {
                 batch.add(family, &held, &keys(&guard.held, version), Some(left_ms));
+            }
+        }
+        // The tables of an earlier version have no sets of ports.
+        if self.is_loaded == Some(true) || !guard.ports.is_empty() {
+            let keys = |ports: &BTreeSet<u16>| {
+                Vec::from_iter(ports.iter().map(|port| port.to_be_bytes().to_vec()))
+            };
+            batch.flush(Family::Inet, "guarded_ports");
+            batch.add(Family::Inet, "guarded_ports", &keys(&guard.ports), None);
+            batch.flush(Family::Inet, "held_ports");
+            if left_ms >= TICKET_MS {
+                batch.add(
+                    Family::Inet,
+                    "held_ports",
+                    &keys(&guard.held_ports),
+                    Some(left_ms),
+                );
             }
         }
         delay();

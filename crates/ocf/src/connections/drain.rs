@@ -53,13 +53,14 @@ impl Ports {
         let ports = list_of(&self.ports);
         let ip = self.family();
         let except = String::from_iter(except.iter().map(|it| format!("{ip} saddr != {it} ")));
-        let verdict = match answer {
-            Answer::Refusal => "reject with tcp reset",
-            Answer::Silence => "drop",
+        // Silence comes before any translation of the address.
+        let (hook, verdict) = match answer {
+            Answer::Refusal => ("input priority -10", "reject with tcp reset"),
+            Answer::Silence => ("prerouting priority -150", "drop"),
         };
         format!(
             "table {} {{ set ports {{ type inet_service; timeout {}s; elements = {{ {ports} }}; }}; \
-             chain input {{ type filter hook input priority -10; \
+             chain requests {{ type filter hook {hook}; \
              {ip} daddr {} {except}tcp dport @ports tcp flags & (syn | ack) == syn {verdict}; }}; }}",
             self.table(),
             lifetime.as_secs().max(1),
@@ -73,8 +74,8 @@ impl Ports {
         output(Command::new("nft").arg(commands)).map(drop)
     }
 
-    pub fn open(&self) -> io::Result<()> {
-        output(Command::new("nft").arg(self.removal())).map(drop)
+    pub fn open_all(all: &[Self]) -> io::Result<()> {
+        output(Command::new("nft").arg(String::from_iter(all.iter().map(Self::removal)))).map(drop)
     }
 
     /// Waits until no connection from outside `except` is left, or until the deadline. Returns how many are left.
@@ -112,5 +113,5 @@ pub fn begin(service: SocketAddr, patience: Duration) -> io::Result<usize> {
 
 /// Lets new connections reach a service again.
 pub fn end(service: SocketAddr) -> io::Result<()> {
-    of_service(service).open()
+    Ports::open_all(&[of_service(service)])
 }

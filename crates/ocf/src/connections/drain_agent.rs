@@ -1,7 +1,7 @@
 //! `ocf:quorate:address-drain`: lets requests finish before a virtual address moves. It is colocated with the address, and ordered after it.
 
 use std::net::IpAddr;
-use std::str::FromStr;
+
 use std::time::{Duration, Instant};
 
 use super::drain::{Answer, Ports};
@@ -9,6 +9,11 @@ use super::sessions::Sessions;
 use crate::call::{
     Agent, Call, Code, Failure, Outcome, Parameter, remove_file, run_file, write_file,
 };
+
+use crate::galera::log::roster_named;
+use crate::handover;
+use crate::route::is_serving;
+use crate::writer::database;
 
 /// How long new connections are held back after the drain, while the address leaves.
 const MOVE_LIMIT: Duration = Duration::from_secs(5);
@@ -23,7 +28,7 @@ pub const AGENT: Agent = Agent {
         Parameter("ip", None, "The virtual IP address."),
         Parameter(
             "ports",
-            None,
+            Some(""),
             "TCP ports whose connections end after one request, separated by spaces.",
         ),
         Parameter(
@@ -42,12 +47,26 @@ pub const AGENT: Agent = Agent {
             "Database ports. The pooled sessions of `servers` are halted between two transactions.",
         ),
         Parameter(
+            "galera",
+            Some(""),
+            "The ocf:quorate:galera primitive behind `session_ports`. With it, the sessions of other clients than `servers` are drained too.",
+        ),
+        Parameter("read_ports", Some(""), "Further ports of that database."),
+        Parameter(
             "drain",
             Some("3s"),
             "How long requests get to finish. New connections wait meanwhile.",
         ),
     ]],
-    reloadable: &["ports", "servers", "last_ports", "session_ports", "drain"],
+    reloadable: &[
+        "ports",
+        "servers",
+        "last_ports",
+        "session_ports",
+        "galera",
+        "read_ports",
+        "drain",
+    ],
     timeout_s: 20,
     act: |call, action| match action {
         "start" => Some(start(call)),
@@ -66,34 +85,31 @@ struct Settings {
     ports: Vec<u16>,
     last_ports: Vec<u16>,
     session_ports: Vec<u16>,
+    /// Those that other clients than `servers` use.
+    database_ports: Vec<u16>,
     servers: Vec<IpAddr>,
     patience: Duration,
-}
-
-fn parsed<T: FromStr>(name: &str, word: &str) -> Outcome<T> {
-    let invalid = || format!("`{name}` has the invalid value `{word}`");
-    (word.parse()).map_err(|_| Failure::new(Code::NotConfigured, invalid()))
-}
-
-fn words<T: FromStr>(call: &Call, name: &str) -> Outcome<Vec<T>> {
-    let text = call.get(name);
-    (text.split_whitespace().map(|word| parsed(name, word))).collect()
 }
 
 impl Settings {
     fn of(call: &Call) -> Outcome<Self> {
         Ok(Self {
-            address: parsed("ip", &call.get("ip"))?,
-            ports: words(call, "ports")?,
-            last_ports: words(call, "last_ports")?,
-            session_ports: words(call, "session_ports")?,
-            servers: words(call, "servers")?,
+            address: call.parsed("ip")?,
+            ports: call.words("ports")?,
+            last_ports: call.words("last_ports")?,
+            session_ports: call.words("session_ports")?,
+            database_ports: if call.get("galera").is_empty() {
+                Vec::new()
+            } else {
+                [call.words("session_ports")?, call.words("read_ports")?].concat()
+            },
+            servers: call.words("servers")?,
             patience: call.duration("drain")?,
         })
     }
 
     /// In the order in which they are closed to `servers`.
-    fn ports(&self) -> [Ports; 3] {
+    fn ports(&self) -> [Ports; 4] {
         let (last, first) = self
             .ports
             .iter()
@@ -102,6 +118,7 @@ impl Settings {
             ("", first),
             ("_last", last),
             ("_sessions", self.session_ports.clone()),
+            ("_database", self.database_ports.clone()),
         ]
         .map(|(suffix, ports)| Ports {
             address: self.address,
@@ -110,11 +127,45 @@ impl Settings {
         })
     }
 
-    fn drain(&self, patience: Duration) -> std::io::Result<()> {
-        let ([first, last, sessions], lifetime) =
-            (self.ports(), patience + SESSIONS_LIMIT + MOVE_LIMIT);
-        let sessions = (!sessions.ports.is_empty() && !self.servers.is_empty())
-            .then(|| Sessions::observe(sessions, &self.servers, lifetime));
+    /// Lets the database's other clients finish. Their sessions cannot do so without a writer.
+    fn drain_database(
+        &self,
+        call: &Call,
+        ports: &Ports,
+        lifetime: Duration,
+    ) -> std::io::Result<()> {
+        let Ok((state, local)) = crate::daemon::state() else {
+            return Ok(());
+        };
+        let writer = roster_named(&state, &call.get("galera"))
+            .ok()
+            .and_then(|roster| roster.writer(&state));
+        let Some(writer) =
+            writer.filter(|writer| !ports.ports.is_empty() && is_serving(call, writer))
+        else {
+            return Ok(());
+        };
+        ports.close(Answer::Silence, &self.servers, lifetime)?;
+        let deadline = Instant::now() + SESSIONS_LIMIT;
+        if writer == local.name
+            && let Some(Ok(mut server)) = database(call)
+        {
+            let _ = handover::drain(
+                &call.get("galera"),
+                &mut server,
+                SESSIONS_LIMIT / 2,
+                &self.servers,
+            );
+        }
+        ports.wait(&self.servers, deadline).map(drop)
+    }
+
+    fn drain(&self, call: &Call, patience: Duration) -> std::io::Result<()> {
+        let ([first, last, sessions, others], lifetime) =
+            (self.ports(), patience + 2 * SESSIONS_LIMIT + MOVE_LIMIT);
+        let sessions =
+            (!sessions.ports.is_empty() && !self.servers.is_empty() && !self.ports.is_empty())
+                .then(|| Sessions::observe(sessions, &self.servers, lifetime));
         let (groups, deadline) = (
             Vec::from_iter([first, last].into_iter().filter(|it| !it.ports.is_empty())),
             Instant::now() + patience,
@@ -127,12 +178,13 @@ impl Settings {
             ports.close(Answer::Silence, &[], lifetime)?;
             ports.wait(&[], deadline)?;
         }
+        self.drain_database(call, &others, lifetime)?;
         sessions.map_or(Ok(()), |it| it?.halt(SESSIONS_LIMIT))
     }
 }
 
 fn start(call: &Call) -> Outcome {
-    let opened = Settings::of(call)?.ports().iter().try_for_each(Ports::open);
+    let opened = Ports::open_all(&Settings::of(call)?.ports());
     opened.map_err(|error| Failure::new(Code::NotInstalled, error.to_string()))?;
     write_file(&run_file(&call.resource, "started"), "")
 }
@@ -140,12 +192,12 @@ fn start(call: &Call) -> Outcome {
 fn drain(call: &Call) -> Outcome {
     let settings = Settings::of(call)?;
     settings
-        .drain(settings.patience.min(call.remaining() / 2))
+        .drain(call, settings.patience.min(call.remaining() / 2))
         .map_err(Failure::error)
 }
 
 /// The address leaves because this host cannot serve it, so its connections would not finish.
-fn is_unfit() -> bool {
+pub(super) fn is_unfit() -> bool {
     crate::daemon::state().is_ok_and(|(state, local)| {
         let node = state.node(&local.name.as_str().into());
         node.is_some_and(|it| it.transient.contains_key(quorate_model::UNFIT_ATTRIBUTE))

@@ -4,7 +4,9 @@
 
 pub mod drain;
 pub(crate) mod drain_agent;
+pub(crate) mod entrance;
 mod sessions;
+pub(crate) mod shortcut;
 mod table;
 pub mod tracker;
 mod wire;
@@ -21,7 +23,7 @@ struct Connection {
 }
 
 /// Runs a program, and returns its output.
-fn output(command: &mut Command) -> io::Result<String> {
+pub(crate) fn output(command: &mut Command) -> io::Result<String> {
     let program = command.get_program().to_string_lossy().into_owned();
     let output = (command.stdin(Stdio::null()).output())
         .map_err(|error| io::Error::other(format!("cannot run {program}: {error}")))?;

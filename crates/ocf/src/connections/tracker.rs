@@ -16,7 +16,7 @@ use rustix::net::sockopt;
 use socket2::{Domain, Protocol, SockFilter, SockRef, Socket, Type};
 
 use super::table::{REPEAT_MS, Table};
-use super::{Connection, list, reset, wire};
+use super::{Connection, list, output, reset, ss, wire};
 
 /// The default UDP port of the announcements.
 pub const PORT: u16 = 5409;
@@ -42,6 +42,8 @@ pub struct Settings {
     pub listen: SocketAddr,
     /// A file that keeps the known connections across an outage of all hosts.
     pub file: Option<PathBuf>,
+    /// A port of the virtual address whose connections the kernel may hand to the same port of this host's own address.
+    pub translated: Option<u16>,
 }
 
 /// What the peers have announced.
@@ -74,11 +76,16 @@ pub fn run(settings: Settings) -> io::Result<Infallible> {
         std::thread::spawn(|| tracker.keep_saving(file));
     }
     let (sender, errors) = mpsc::channel();
-    for job in [
-        Tracker::announce_new,
+    let jobs: [fn(&Tracker) -> io::Result<Infallible>; 4] = [
+        |tracker| tracker.announce_new(tracker.settings.address, None),
         Tracker::receive,
         Tracker::follow_address,
-    ] {
+        |tracker| tracker.announce_new(tracker.settings.listen.ip(), tracker.settings.translated),
+    ];
+    for job in jobs
+        .into_iter()
+        .take(3 + usize::from(tracker.settings.translated.is_some()))
+    {
         let sender = sender.clone();
         std::thread::spawn(move || sender.send(job(tracker)));
     }
@@ -217,12 +224,17 @@ impl Tracker {
     }
 
     /// Announces each connection as it opens, because an API request lasts less than any interval.
-    fn announce_new(&self) -> io::Result<Infallible> {
-        let (address, mut packet) = (self.settings.address, [0; 64]);
+    ///
+    /// With `translated`, `address` is this host's own. A connection that came another way is announced too, which cannot harm it.
+    fn announce_new(&self, address: IpAddr, translated: Option<u16>) -> io::Result<Infallible> {
+        let mut packet = [0; 64];
         let socket = requests_to(address)?;
         loop {
             let (length, sender) = socket.recv_from(&mut packet)?;
-            if let Some(connection) = wire::requested(address, sender.ip(), &packet[..length]) {
+            if let Some(connection) = wire::requested(address, sender.ip(), &packet[..length])
+                && translated
+                    .is_none_or(|port| port == connection.port && holds(self.settings.address))
+            {
                 self.announce(&[connection]);
             }
         }
@@ -252,7 +264,10 @@ impl Tracker {
             while holds(address) {
                 if Instant::now() >= next {
                     next = Instant::now() + Duration::from_millis(REPEAT_MS);
-                    let own = list(address, &[])?;
+                    let mut own = list(address, &[])?;
+                    if let Some(port) = self.settings.translated {
+                        own.extend(list(self.settings.listen.ip(), &[port])?);
+                    }
                     self.announce(&own);
                     self.remember(own);
                 }
@@ -290,6 +305,15 @@ impl Tracker {
             std::thread::sleep(POLL_EVERY);
         }
         eprintln!("{address} has left this host. Ending its connections.");
+        if let Some(port) = self.settings.translated {
+            // The others are HAProxy's.
+            let (own, peers) = (self.settings.listen.ip(), &self.settings.peers);
+            let clients = peers.iter().chain([&own]).map(|host| match host {
+                IpAddr::V4(_) => format!("and not dst {host}"),
+                IpAddr::V6(_) => format!("and not dst [{host}]"),
+            });
+            output(ss(own, &[port]).args(clients).arg("--kill"))?;
+        }
         reset(address, &[])
     }
 }

@@ -59,7 +59,12 @@ pub fn run(supervisor: &mut Supervisor<'_>) -> Outcome<Infallible> {
         let cluster = supervisor.own.cluster();
         let is_needed = cluster.needs_arbitrator(&supervisor.own.name, started_in);
         if !is_needed {
-            supervisor.terminate(LEAVE_LIMIT)?;
+            let can_leave = !cluster.has_bad_network(&supervisor.own.name);
+            supervisor.terminate(if can_leave {
+                LEAVE_LIMIT
+            } else {
+                Duration::ZERO
+            })?;
             started_in = None;
         }
         supervisor.own.record.phase = if is_needed {

@@ -62,6 +62,10 @@ fn check(directory: &Path, socket: PathBuf, file: &mut Option<File>, is_serving:
     };
     let space = rustix::fs::statvfs(directory).ok();
     Disk {
+        free_inodes: space
+            .as_ref()
+            .filter(|space| space.f_files > 0)
+            .map(|space| space.f_favail),
         space: space.map(|it| (it.f_bavail * it.f_frsize, it.f_blocks * it.f_frsize)),
         lost: [directory.join("mysql"), socket]
             .iter()

@@ -1,15 +1,21 @@
 //! Galera's files in the data directory.
 
+use std::os::unix::fs::DirBuilderExt;
+use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::SystemTime;
 
 use quorate_galera::{Grastate, Position, with_safe_to_bootstrap};
 
+use rustix::process::Signal;
+
 use crate::call::{Call, Failure, Outcome, cannot, remove_file};
 use crate::server;
 
 const GRASTATE: &str = "grastate.dat";
+/// Has a checksum of the options with which the server last served.
+const OPTIONS: &str = ".quorate-options";
 
 fn grastate_file(call: &Call) -> PathBuf {
     call.path("datadir").join(GRASTATE)
@@ -49,6 +55,7 @@ pub fn saved_position(call: &Call) -> Option<Position> {
 pub struct DataDirectory {
     path: PathBuf,
     recovery: Command,
+    options: Option<String>,
 }
 
 impl DataDirectory {
@@ -58,6 +65,7 @@ impl DataDirectory {
         Self {
             path: call.path("datadir"),
             recovery,
+            options: options_checksum(call),
         }
     }
 
@@ -84,6 +92,53 @@ impl DataDirectory {
         recovered.flatten().filter(|it| !it.is_zero())
     }
 
+    /// Whether the server fails on them, although its options are those with which it last served.
+    pub fn is_unusable(&mut self) -> bool {
+        let served_with = read(&self.path.join(OPTIONS)).ok().flatten();
+        let has_other_options = served_with.is_some() && served_with != self.options;
+        if has_other_options || !self.is_complete() {
+            return false;
+        }
+        // A server that is killed, as for lack of memory, says nothing about its files.
+        self.recovery.output().is_ok_and(|output| {
+            let log = String::from_utf8_lossy(&output.stderr);
+            output.status.signal() != Some(Signal::KILL.as_raw())
+                && Position::recovered(&log).is_none()
+        })
+    }
+
+    /// Moves them into a new directory beside theirs. `grastate.dat` goes first, so what an interruption leaves is replaced too.
+    pub fn set_aside(&mut self) -> Outcome<PathBuf> {
+        let stamp = jiff::Timestamp::now().strftime("%Y%m%dT%H%M%SZ");
+        let aside = PathBuf::from(format!(
+            "{}.damaged.{stamp}",
+            self.path.components().as_path().display()
+        ));
+        std::fs::DirBuilder::new()
+            .mode(0o700)
+            .create(&aside)
+            .map_err(cannot("create", &aside))?;
+        let entries = std::fs::read_dir(&self.path).map_err(cannot("read", &self.path))?;
+        let mut paths = Vec::from_iter(
+            entries
+                .flatten()
+                .map(|entry| entry.path())
+                .filter(|path| !path.ends_with("lost+found")),
+        );
+        paths.sort_by_key(|path| !path.ends_with(GRASTATE));
+        for path in paths {
+            // The data directory can be a file system of its own.
+            let moved = Command::new("mv").arg("-t").args([&aside, &path]).output();
+            let moved = moved.map_err(cannot("move", &path))?;
+            if !moved.status.success() {
+                return Err(Failure::error(
+                    String::from_utf8_lossy(&moved.stderr).trim(),
+                ));
+            }
+        }
+        Ok(aside)
+    }
+
     /// They hold a database, and not part of an interrupted state transfer.
     fn is_complete(&self) -> bool {
         let has = |name: &str| self.path.join(name).exists();
@@ -103,6 +158,42 @@ impl DataDirectory {
             ))
         })
     }
+}
+
+/// The server's options in its option files, one on each line.
+pub fn configured_options(call: &Call) -> Option<String> {
+    let file = format!("--defaults-file={}", call.get("config"));
+    let output = Command::new("my_print_defaults")
+        .args([&file, "--mysqld"])
+        .output()
+        .ok();
+    String::from_utf8(output.filter(|output| output.status.success())?.stdout).ok()
+}
+
+fn options_checksum(call: &Call) -> Option<String> {
+    let all = configured_options(call)? + &call.get("additional_parameters");
+    Some(crc32c::crc32c(all.as_bytes()).to_string())
+}
+
+/// Records that the server works with its present options.
+pub fn note_options(call: &Call) {
+    let path = call.path("datadir").join(OPTIONS);
+    // The directory belongs to the server's user, so an existing file or link is not opened.
+    let _ = std::fs::remove_file(&path);
+    if let (Some(checksum), Ok(mut file)) =
+        (options_checksum(call), std::fs::File::create_new(path))
+    {
+        let _ = std::io::Write::write_all(&mut file, checksum.as_bytes());
+    }
+}
+
+/// Whether there is room beside the data directory for its files, with a tenth to spare.
+pub fn can_keep(directory: &Path) -> bool {
+    let space = directory
+        .parent()
+        .and_then(|parent| rustix::fs::statvfs(parent).ok());
+    let (bytes, _) = fingerprint(directory);
+    space.is_some_and(|space| space.f_bavail * space.f_frsize > bytes + bytes / 10)
 }
 
 /// Galera refuses to bootstrap a server that was not the last one to stop.

@@ -1,7 +1,7 @@
 //! Carries out the decisions of `quorate_galera` for the server on this host, up to its start.
 
 use std::convert::Infallible;
-use std::process::Command;
+
 use std::time::{Duration, Instant};
 
 use quorate_galera::{Cluster, Data, Launch, Outcome as Election, Phase, Position, RecordKeeper};
@@ -18,10 +18,6 @@ use crate::{server, sessions};
 pub const RETRANSMIT: &str = "evs.join_retrans_period=PT0.1S";
 /// With this plugin, which later servers load by default, no provider option can be set at run time. Earlier servers only warn.
 const WITHOUT_OPTIONS_PLUGIN: &str = "--loose-plugin-wsrep-provider=OFF";
-/// How long a server outside the primary component gets to apply what it has received.
-const SHUTDOWN_LIMIT: Duration = Duration::from_secs(120);
-/// How long one whose data will be replaced gets to leave the cluster.
-const LEAVING_LIMIT: Duration = Duration::from_secs(5);
 /// A failure that comes sooner after the start is reported after this time, so that restarts do not spin.
 const SHORTEST_LIFE: Duration = Duration::from_secs(2);
 
@@ -46,6 +42,9 @@ fn run(supervisor: &mut Supervisor<'_>) -> Outcome<Infallible> {
         // Reading the position changes the files, on which an operator may be working.
         let is_managed = |it: &Supervisor<'_>| it.own.cluster().is_managed(&it.own.name);
         supervisor.idle_until(|it| is_managed(it).then_some(()))?;
+        if supervisor.fails_to_start() && on_files(supervisor, DataDirectory::is_unusable)? {
+            set_aside(supervisor, "the server cannot start from its files")?;
+        }
         let position = on_files(supervisor, DataDirectory::position)??;
         supervisor.note(&format!("Waiting at position {position}."));
         let Some((launch, cluster)) = wait_for_turn(supervisor, &position)? else {
@@ -57,13 +56,31 @@ fn run(supervisor: &mut Supervisor<'_>) -> Outcome<Infallible> {
         supervisor.note(&format!("{}; restarting it.", restart.reason));
         supervisor.own.record.phase = Phase::NonPrimary;
         let _ = supervisor.publish_idle();
-        let limit = match restart.keeps_data {
-            true => SHUTDOWN_LIMIT,
-            false => LEAVING_LIMIT,
-        };
-        super::clear_for_shutdown(call, limit);
-        supervisor.terminate(limit)?;
+        if !restart.patience.is_zero() {
+            super::clear_for_shutdown(call, restart.patience);
+        }
+        supervisor.terminate(restart.patience)?;
+        if restart.is_damaged {
+            supervisor.own.record.phase = Phase::Stopped;
+            set_aside(supervisor, "its files are damaged")?;
+        }
     }
+}
+
+/// Empties the data directory, so that the server gets a full copy. The last copy is never touched.
+fn set_aside(supervisor: &mut Supervisor<'_>, reason: &str) -> Outcome {
+    let (cluster, name) = (supervisor.own.cluster(), &supervisor.own.name);
+    let has_sound_disk = supervisor.own.health.is_readable();
+    let has_room = files::can_keep(&supervisor.call.path("datadir"));
+    if cluster.has_sound_copy_besides(name)
+        && cluster.is_managed(name)
+        && has_sound_disk
+        && has_room
+    {
+        let aside = on_files(supervisor, DataDirectory::set_aside)??;
+        supervisor.announce_transfer(&format!("{reason}; they are kept in {}", aside.display()));
+    }
+    Ok(())
 }
 
 /// Runs a job on the data directory, and keeps reporting meanwhile: with a full disk, InnoDB's recovery can wait for ever.
@@ -126,12 +143,7 @@ fn wait_for_turn(
 
 /// The configured provider options with [`RETRANSMIT`], unless they set that period or cannot be read.
 fn provider_options(call: &Call) -> Option<String> {
-    let file = format!("--defaults-file={}", call.get("config"));
-    let output = Command::new("my_print_defaults")
-        .args([&file, "--mysqld"])
-        .output()
-        .ok();
-    let from_files = String::from_utf8(output.filter(|it| it.status.success())?.stdout).ok()?;
+    let from_files = files::configured_options(call)?;
     let additional = call.get("additional_parameters");
     let mut given = from_files
         .lines()

@@ -3,6 +3,7 @@
 
 mod arbitrator;
 mod confirmer;
+mod damage;
 mod disk;
 mod files;
 pub mod log;
@@ -67,6 +68,11 @@ pub const AGENT: Agent = Agent {
                 "flow_control",
                 Some("galera"),
                 "With `lag`, the agent sets gcs.fc_limit: a long transaction then delays only the server that applies it, and writes are slowed down only while a server cannot keep up. It needs gcs.fc_single_primary=yes.",
+            ),
+            Parameter(
+                "scan_mib_per_s",
+                Some("4"),
+                "How fast the tables' files are read, at most once a day, to find damaged pages. 0 turns that off.",
             ),
             Parameter(
                 "arbitrator_binary",
@@ -170,8 +176,16 @@ fn access(call: &Call) -> Access {
     }
 }
 
+fn scan_mib_per_s(call: &Call) -> Outcome<u32> {
+    let text = call.get("scan_mib_per_s");
+    let reason = format!("scan_mib_per_s must be a whole number, found `{text}`");
+    text.parse()
+        .map_err(|_| Failure::new(Code::NotConfigured, reason))
+}
+
 fn validate(call: &Call) -> Outcome {
     call.duration("transfer_timeout")?;
+    scan_mib_per_s(call)?;
     let roster = log::roster_of(call);
     if let Some(both) = roster
         .arbitrator

@@ -1,11 +1,13 @@
 //! What this member publishes in the cluster's log, and the latest state of the cluster.
 
 use quorate_core::api::admin::Lifetime;
+use quorate_core::api::network::Withdrawal;
 use quorate_core::base::ids::LogIndex;
 use quorate_core::state::NodeStatus;
-use quorate_galera::{Cluster, Health, Record};
+use quorate_galera::{Cluster, Health, Kind, Record, Symptom};
 use quorate_status::galera::roster::{Roster, WriterMark, standing};
 use quorate_status::sections::{self, Update};
+use quorate_status::services::Reports;
 
 use super::log;
 use crate::call::Outcome;
@@ -88,6 +90,26 @@ impl OwnRecord {
         self.send(&request.set(Some(&self.record.term))).map(drop)
     }
 
+    /// What `quorate watch` has decided about this host.
+    pub fn withdrawal(&self) -> Option<Symptom> {
+        let reports = Reports::at(
+            &self.snapshot.0,
+            &self.snapshot.1,
+            quorate_node::clock::wall_ms(),
+        );
+        let kind = match reports.from(&self.name)?.withdrawal? {
+            Withdrawal::BadNetwork => Kind::BadNetwork,
+            Withdrawal::Trial => Kind::Withdrawn,
+        };
+        Some(Symptom::new(kind, ""))
+    }
+
+    /// Backups use a damaged copy only if it is the last one, so that new transactions are still archived.
+    fn is_source(&self) -> bool {
+        self.health.is_sound()
+            || self.health.is_readable() && !self.cluster().has_sound_copy_besides(&self.name)
+    }
+
     /// Where a member listens.
     pub fn host_of(&self, member: &str) -> String {
         quorate_status::site::service_host(&self.snapshot.0, member)
@@ -123,7 +145,7 @@ impl OwnRecord {
         self.commit(&sections::MEMBER.of(&self.roster.id).set(Some(&self.record)))?;
         for (name, holds) in [
             (self.roster.synced_attribute(), self.offers_to_write),
-            (self.roster.readable_attribute(), self.health.is_readable()),
+            (self.roster.readable_attribute(), self.is_source()),
         ] {
             let value = u8::from(self.record.phase.is_serving() && holds).to_string();
             if self.node().and_then(|it| it.transient.get(&name)) != Some(&value) {

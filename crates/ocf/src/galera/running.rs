@@ -8,6 +8,7 @@ use quorate_status::galera::notice::Notice;
 use quorate_status::sections::{self, Update};
 
 use super::confirmer::Confirmer;
+use super::damage::DamageWatch;
 use super::observer::{Observer, QUERY_LIMIT, WORKER_LIMIT};
 use super::supervisor::Supervisor;
 use super::worker::{Pending, Worker, millis};
@@ -21,11 +22,18 @@ const REPORT_EVERY: Duration = Duration::from_secs(5);
 /// How long after an attempt to make the server read-only the next one begins. A new sample has shown its effect by then.
 const READ_ONLY_EVERY: Duration = Duration::from_secs(3);
 
+/// How long a server outside the primary component gets to apply what it has received.
+const SHUTDOWN_LIMIT: Duration = Duration::from_secs(120);
+/// How long one gets to leave the cluster if it is known to be stuck, or if its data will be replaced.
+const LEAVING_LIMIT: Duration = Duration::from_secs(5);
+
 /// Why a server is restarted.
 pub struct Restart {
     pub reason: &'static str,
-    /// Otherwise it gets a full copy, and need not finish what it applies.
-    pub keeps_data: bool,
+    /// How long it gets to shut down.
+    pub patience: Duration,
+    /// Its files are moved aside afterwards.
+    pub is_damaged: bool,
 }
 
 pub struct Running<'s, 'c> {
@@ -49,6 +57,8 @@ pub struct Running<'s, 'c> {
     outdated: outdated::Report,
     /// The value of `gcs.fc_limit` that was set last.
     queue_limit: Option<u64>,
+    /// From the time at which the server first serves.
+    damage: Option<DamageWatch>,
 }
 
 impl<'s, 'c> Running<'s, 'c> {
@@ -70,12 +80,19 @@ impl<'s, 'c> Running<'s, 'c> {
             eviction_test: None,
             outdated: outdated::Report::default(),
             queue_limit: None,
+            damage: None,
         })
     }
 
     /// Returns when the server must be restarted.
     pub fn attend(&mut self) -> Outcome<Restart> {
-        let restart = |reason, keeps_data| Ok(Restart { reason, keeps_data });
+        let restart = |reason, patience| {
+            Ok(Restart {
+                reason,
+                patience,
+                is_damaged: false,
+            })
+        };
         let transfer_timeout = self.supervisor.call.duration("transfer_timeout")?;
         loop {
             self.supervisor.wait()?;
@@ -92,17 +109,23 @@ impl<'s, 'c> Running<'s, 'c> {
                 Step::CloseSessions(holders) => self.close_sessions(holders),
                 Step::EndBackup(session) => self.end_backup(session),
                 Step::Restart => {
-                    return restart("The server is outside the primary component", true);
+                    return restart(
+                        "The server is outside the primary component",
+                        SHUTDOWN_LIMIT,
+                    );
                 }
                 Step::TakeOut => {
                     let reason = "it held the cluster in flow control without committing";
                     self.supervisor.announce(Notice::TakenOut, reason);
-                    return restart("The server holds the cluster in flow control", true);
+                    return restart(
+                        "The server holds the cluster in flow control",
+                        LEAVING_LIMIT,
+                    );
                 }
                 Step::ReplaceFiles => {
                     self.supervisor
                         .announce(Notice::TakenOut, "its files were deleted");
-                    return restart("The server's files were deleted", true);
+                    return restart("The server's files were deleted", SHUTDOWN_LIMIT);
                 }
                 Step::ReplaceData => {
                     let reason = match self.observer.seen.is_inconsistent {
@@ -110,12 +133,30 @@ impl<'s, 'c> Running<'s, 'c> {
                         false => "a schema change gave a different result than on the writer",
                     };
                     self.supervisor.announce(Notice::Diverged, reason);
-                    return restart("The server's data differs from the others'", false);
+                    return restart("The server's data differs from the others'", LEAVING_LIMIT);
                 }
+                Step::ReplaceDamaged => {
+                    let found = self.supervisor.own.health.find(Kind::Damaged);
+                    self.supervisor.announce(
+                        Notice::TakenOut,
+                        &format!(
+                            "its data is damaged: {}",
+                            found.map_or("", |symptom| &symptom.detail)
+                        ),
+                    );
+                    let reason = "The server's data is damaged";
+                    return Ok(Restart {
+                        reason,
+                        patience: LEAVING_LIMIT,
+                        is_damaged: true,
+                    });
+                }
+                // Over such a network, leaving in order would hold up the others.
+                Step::Leave => return restart("The host's service network is bad", Duration::ZERO),
                 Step::RequestCopy if own.request_copy().is_ok() => {
                     let reason = "it is so far behind that a full copy is probably faster";
                     self.supervisor.announce(Notice::TakenOut, reason);
-                    return restart("The server is too far behind", false);
+                    return restart("The server is too far behind", LEAVING_LIMIT);
                 }
                 Step::RequestCopy => {}
                 Step::Fail(trouble) => return Err(Failure::error(trouble)),
@@ -148,7 +189,18 @@ impl<'s, 'c> Running<'s, 'c> {
             .find(|(node, _)| *node == own.name && cluster.writer.as_ref() == Some(node));
         let closed = closed.map(|(_, status)| status.as_str());
         (self.observer).observe(cluster, own.writer_resource(), &disk, closed);
-        self.observer.seen.needs_copy = self.keeper.needs_copy(own.needs_copy());
+        let seen = &mut self.observer.seen;
+        seen.needs_copy = self.keeper.needs_copy(own.needs_copy());
+        if let Some(symptom) = own.withdrawal() {
+            seen.findings.add(symptom, 0);
+        }
+        if let Some(damage) = self.damage.as_ref().and_then(DamageWatch::damage) {
+            let symptom = Symptom::new(Kind::Damaged, damage.description);
+            seen.findings
+                .add(symptom, millis(damage.found_at.elapsed()));
+            seen.can_keep_files = cluster.has_sound_copy_besides(&own.name)
+                && files::can_keep(&self.supervisor.call.path("datadir"));
+        }
         if let Some(filter) = &self.observer.socket_filter
             && self.socket_filter.as_ref() != Some(filter)
         {
@@ -296,6 +348,13 @@ impl<'s, 'c> Running<'s, 'c> {
         if record.term != before.term {
             files::flush(self.supervisor.call)?;
             self.supervisor.begin_serving();
+            let call = self.supervisor.call;
+            files::note_options(call);
+            self.damage = Some(DamageWatch::start(
+                call.path("datadir"),
+                call.path("log"),
+                super::scan_mib_per_s(call)?,
+            ));
             // It takes its place now, while `max_connections` leaves one.
             let keep_open = "SET wait_timeout = 31536000";
             self.control.submit(|it| it.query(keep_open, WORKER_LIMIT));

@@ -160,6 +160,11 @@ impl<'c> Supervisor<'c> {
         let _ = remove_file(&RunFiles::of(&self.call.resource).transfer);
     }
 
+    /// Whether a run has failed, and the start after it too.
+    pub fn fails_to_start(&self) -> bool {
+        self.retries.count >= 2
+    }
+
     /// The symptom of a member that has failed, until it serves again.
     pub fn restarting(&self) -> Option<Symptom> {
         (self.retries.count > 0 && self.served_at.is_none())
@@ -170,7 +175,10 @@ impl<'c> Supervisor<'c> {
     pub fn publish_idle(&mut self) -> Outcome {
         let is_server = self.own.roster.servers.contains(&self.own.name);
         let disk = is_server.then(|| self.disk.poll(false).symptom()).flatten();
-        let symptoms = disk.into_iter().chain(self.restarting()).collect();
+        let symptoms = [self.own.withdrawal(), disk, self.restarting()]
+            .into_iter()
+            .flatten()
+            .collect();
         let health = &mut self.own.health;
         (health.symptoms, health.inspection) = (symptoms, None);
         health.unsupervised.clear();

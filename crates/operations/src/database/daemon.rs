@@ -105,6 +105,20 @@ impl Cluster for Daemon<'_> {
         let _ = self.publish(&local.name, &MEMORY.set(Some(memory)));
     }
 
+    fn publish_restorable(&self, restorable: &quorate_status::backup::Restorable) {
+        let record = quorate_core::api::service::Record::Restorable(restorable.clone());
+        if let Ok((state, local)) = self.state()
+            && state.level >= record.level()
+            && state
+                .services
+                .as_ref()
+                .and_then(|history| history.restorable.as_ref())
+                != Some(restorable)
+        {
+            let _ = self.ask(&Request::record(local.name.as_str().into(), record));
+        }
+    }
+
     fn token(&self, offered: Option<&str>) -> Option<String> {
         if self.token.borrow().is_none() {
             let (state, _) = connection::fetch(self.context).ok()?;

@@ -1,5 +1,7 @@
 //! The procedures of `quorate database` that involve the cluster.
 
+pub mod alter;
+pub mod copy;
 pub mod daemon;
 mod holds;
 #[cfg(test)]

@@ -3,7 +3,7 @@
 use std::io::{BufRead, BufReader, Read};
 use std::process::{Child, Command, Stdio};
 
-use quorate_client::context::Context;
+use quorate_client::context::{Context, Remote};
 use quorate_client::error::{Error, ErrorCode, Result};
 
 /// It says that it stands ready. The end of its input is the sign to go, and comes when the drill dies, too.
@@ -27,14 +27,21 @@ impl Armed {
             "--socket".to_owned(),
             context.socket.to_string_lossy().into_owned(),
         ];
-        if let Some((address, credentials)) = &context.remote {
-            let credentials = credentials.to_string_lossy().into_owned();
-            command.extend([
-                "--remote".to_owned(),
-                address.clone(),
-                "--credentials".to_owned(),
+        match &context.remote {
+            Some(Remote::Network {
+                address,
                 credentials,
-            ]);
+            }) => {
+                let credentials = credentials.to_string_lossy().into_owned();
+                command.extend([
+                    "--remote".to_owned(),
+                    address.clone(),
+                    "--credentials".to_owned(),
+                    credentials,
+                ]);
+            }
+            Some(Remote::Site(relay)) => command.extend(relay.options()),
+            None => {}
         }
         command.extend_from_slice(words);
         Self::command(&command)

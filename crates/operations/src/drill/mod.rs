@@ -9,6 +9,7 @@ mod probe;
 mod problem;
 mod report;
 mod resource;
+pub mod site;
 mod watch;
 
 use std::net::SocketAddr;
@@ -114,11 +115,12 @@ pub fn run(options: &Options, context: &Context) -> Result<Option<Report>> {
         (None, None) if fault::budgeted(options.drill).is_some() => Limit::Timeouts(timeouts),
         (None, None) => Limit::NoOutage,
     };
+    let via = Via::new(options.via.as_deref(), context, &local.name);
     let facts = Facts {
         context,
         state: &state,
         picture: &picture,
-        own: &local.name,
+        own: via.own,
         resource: &resource,
         place: &place,
     };
@@ -128,10 +130,6 @@ pub fn run(options: &Options, context: &Context) -> Result<Option<Report>> {
     if let Some(victim) = injection.victim.as_deref().or(cut_off) {
         readiness::keeps_quorum(&state, &picture, victim).map_err(Obstacle::against_fault)?;
     }
-    let via = Via {
-        template: options.via.as_deref(),
-        own: &local.name,
-    };
     let probe = options
         .probe
         .or_else(|| resource::endpoint(&state.configuration, &resource));

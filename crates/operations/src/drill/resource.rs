@@ -106,7 +106,7 @@ pub(super) fn endpoint(configuration: &Configuration, id: &str) -> Option<Socket
     let port = port(group.iter().find(|one| one.id == id)?)?;
     let addresses = group
         .iter()
-        .filter(|one| matches!(one.agent.as_deref(), Some("IPaddr2" | "IPaddr")));
+        .filter(|one| matches!(one.agent.as_deref(), Some("IPaddr2" | "IPaddr" | "address")));
     let address: IpAddr = addresses
         .filter_map(|one| parameter(one, "ip"))
         .find_map(|ip| ip.parse().ok())?;

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use quorate_client::context::{Context, SOCKET};
+use quorate_client::context::{Context, Remote, SOCKET};
 
 /// Global options.
 #[derive(Debug, Clone, clap::Args)]
@@ -43,6 +43,16 @@ pub struct Global {
         value_name = "FILE"
     )]
     pub credentials: Option<PathBuf>,
+    /// Operate the site of this file from here, over the ssh and sudo with which `up` has built it.
+    #[arg(
+        long = "site",
+        global = true,
+        env = "QUORATE_SITE",
+        hide_env_values = true,
+        value_name = "FILE",
+        conflicts_with = "remote"
+    )]
+    pub site_file: Option<PathBuf>,
 }
 
 impl From<Global> for Context {
@@ -51,7 +61,13 @@ impl From<Global> for Context {
             json: global.json,
             socket: global.socket,
             yes: global.yes,
-            remote: global.remote.zip(global.credentials),
+            remote: global
+                .remote
+                .zip(global.credentials)
+                .map(|(address, credentials)| Remote::Network {
+                    address,
+                    credentials,
+                }),
         }
     }
 }

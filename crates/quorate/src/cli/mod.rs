@@ -3,4 +3,5 @@
 pub mod completion;
 pub mod global;
 
+pub mod site;
 pub mod verbs;

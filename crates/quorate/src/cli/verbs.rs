@@ -5,14 +5,14 @@ use std::fmt::Write as _;
 const GROUPS: [(&str, &str); 8] = [
     (
         "See what happens",
-        "status explain history top web metrics report version",
+        "status explain history top web metrics notify report version",
     ),
     (
         "Control resources",
         "start stop restart move ban clear cleanup reprobe ticket agent",
     ),
     ("Control nodes", "standby online reboot maintenance fence"),
-    ("Run a database", "galera database"),
+    ("Run a database", "galera database connect"),
     (
         "Change the configuration",
         "check plan apply show edit configure property backup restore simulate",

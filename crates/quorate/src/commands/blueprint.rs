@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use quorate_client::context::Context;
 use quorate_client::error::{Error, ErrorCode, Exit, Result};
 use quorate_client::reader::Source;
-use quorate_site::blueprint::{Blueprint, Host, PRESETS, distributions};
+use quorate_site::blueprint::{Blueprint, CLOUDS, Host, PRESETS, distributions};
 use quorate_site::file::Site;
 use quorate_site::secrets::{self, Secrets};
 
@@ -43,9 +43,22 @@ pub struct Args {
         conflicts_with = "controllers"
     )]
     disks: Vec<String>,
-    /// The virtual address of the database and the APIs.
-    #[arg(long, value_name = "ADDRESS")]
-    vip: IpAddr,
+    /// The virtual address of the database and the APIs. Without one, each server takes clients at its own address.
+    #[arg(
+        long,
+        value_name = "ADDRESS",
+        required_if_eq("kind", "shared-disk-mysql")
+    )]
+    vip: Option<IpAddr>,
+    /// The name or address of a load balancer in front of the servers, or a DNS name with all their addresses. `openstack` needs this or --vip.
+    #[arg(long, value_name = "NAME", conflicts_with = "disks")]
+    entrance_name: Option<String>,
+    /// The cloud that the hosts are in, for its way to move --vip and its pauses [default: that of --fence].
+    #[arg(long, value_parser = CLOUDS)]
+    cloud: Option<String>,
+    /// Log in as this user at the hosts' addresses. A user other than root must be allowed to run sudo without a password.
+    #[arg(long, value_name = "USER")]
+    ssh_user: Option<String>,
     /// What the hosts run. With `auto`, `quorate up` finds that out.
     #[arg(long, default_value = "auto", value_parser = distributions())]
     distribution: String,
@@ -89,6 +102,24 @@ pub fn run(args: Args, context: &Context) -> Result {
         let help = "name the third host of a Galera site with --tiebreaker";
         return Err(Error::new(ErrorCode::Usage, message, help).exit(Exit::Usage));
     }
+    if matches!(args.kind, Kind::Openstack) && args.vip.is_none() && args.entrance_name.is_none() {
+        let help = "give --vip, or --entrance-name with your load balancer's name or address";
+        return Err(Error::new(
+            ErrorCode::Usage,
+            "a control plane needs one address or name for its catalog",
+            help,
+        )
+        .exit(Exit::Usage));
+    }
+    let stated = args
+        .controllers
+        .iter()
+        .chain(&args.servers)
+        .find_map(|host| host.split_once('=')?.1.parse().ok());
+    let like = args
+        .vip
+        .or(stated)
+        .unwrap_or(std::net::Ipv4Addr::UNSPECIFIED.into());
     let servers = args.controllers.iter().chain(&args.servers);
     let third = args.tiebreaker.iter().chain(&args.witness);
     let all = servers
@@ -99,13 +130,13 @@ pub fn run(args: Args, context: &Context) -> Result {
     for (number, (text, is_tiebreaker)) in (11..=u8::MAX).zip(all) {
         let (name, address) = match text.split_once('=') {
             Some((name, address)) => (name, Some(parse_address(address)?)),
-            None => (text.as_str(), resolve(text, args.vip)),
+            None => (text.as_str(), resolve(text, like)),
         };
         unresolved.extend(address.is_none().then_some(name));
         hosts.push(Host {
             name: name.to_owned(),
             is_tiebreaker,
-            address: address.unwrap_or_else(|| match args.vip {
+            address: address.unwrap_or_else(|| match like {
                 IpAddr::V4(_) => IpAddr::from([192, 0, 2, number]),
                 IpAddr::V6(_) => IpAddr::from([0x2001, 0xdb8, 0, 0, 0, 0, 0, number.into()]),
             }),
@@ -118,6 +149,9 @@ pub fn run(args: Args, context: &Context) -> Result {
     let blueprint = Blueprint {
         hosts,
         address: args.vip,
+        entrance_name: args.entrance_name,
+        cloud: args.cloud,
+        ssh_user: args.ssh_user,
         networks: args.heartbeat,
         clients: args.clients,
         distribution: args.distribution,

@@ -17,8 +17,9 @@ use quorate_model::input::{Format, LineEnds};
 use quorate_model::lint::{self, Facts};
 use quorate_model::{crm, services, xml};
 use quorate_node::config::NodeConfig;
-use quorate_scheduler::faults::{Depth, matrix_with_progress};
+use quorate_scheduler::faults::Depth;
 use quorate_site::file::Site;
+use quorate_status::forecast::Forecast;
 use serde_json::{Value, json};
 
 use crate::site_files::{NewSecrets, SiteFiles};
@@ -224,7 +225,10 @@ fn faults(args: &Args, context: &Context) -> Result {
             source if Site::is_one(&source.text) => {
                 let files = SiteFiles::read(path, NewSecrets::Discard)?;
                 crate::site_check::before_up(&files, false, context)?;
-                crate::site_check::inputs(&files)
+                quorate_status::inputs::Inputs {
+                    detection_ms: files.site.detection_ms,
+                    ..crate::site_check::inputs(&files)
+                }
             }
             source => inputs::of_source(source)?,
         }
@@ -243,16 +247,11 @@ fn faults(args: &Args, context: &Context) -> Result {
         Depth::Single
     };
     let mut progress = |done, all| ticker.stage(format!("simulating faults: {done} of {all} done"));
-    let matrix = matrix_with_progress(
-        &inputs.cib,
-        &inputs.options,
-        &inputs.surroundings,
-        depth,
-        &mut progress,
-    );
+    let forecast = Forecast::new(&inputs, depth, &mut progress);
+    let matrix = &forecast.matrix;
     ticker.stage("writing the report");
     if context.json {
-        let mut report = quorate_status::matrix::json(&matrix);
+        let mut report = forecast.json();
         report["assumptions"] = serde_json::json!(inputs.notes);
         drop(ticker);
         println!("{report:#}");
@@ -265,7 +264,7 @@ fn faults(args: &Args, context: &Context) -> Result {
                 inputs.surroundings.links
             );
         }
-        print!("{}", quorate_status::matrix::text(&matrix));
+        print!("{}", forecast.text());
     }
     Ok(
         if matrix.single_points().is_empty() && matrix.idle.is_empty() {

@@ -33,6 +33,9 @@ enum Command {
         /// A file that keeps the known connections across an outage of all hosts.
         #[arg(long)]
         file: Option<PathBuf>,
+        /// A port whose connections the kernel hands from the virtual address to this host's own.
+        #[arg(long, value_name = "PORT")]
+        translated: Option<u16>,
     },
     /// Refuse new connections to a service on this host, wait for the open ones, and reset the rest.
     Drain {
@@ -64,6 +67,7 @@ pub fn run(args: Args, context: &Context) -> Result {
             peers,
             port,
             file,
+            translated,
         } => {
             let listen = SocketAddr::new(own, port);
             let Err(error) = tracker::run(tracker::Settings {
@@ -71,6 +75,7 @@ pub fn run(args: Args, context: &Context) -> Result {
                 peers,
                 listen,
                 file,
+                translated,
             });
             let help = "run it as root, with an address of this host as --own and a free --port";
             Err(failed(format!("track {address} from {listen}"), help)(

@@ -1,5 +1,7 @@
 //! `quorate database`.
 
+mod alter;
+mod copy;
 mod definers;
 
 mod import;
@@ -33,6 +35,10 @@ pub struct Args {
 
 #[derive(Debug, clap::Subcommand)]
 enum Action {
+    /// Show the running statements with their clients and lock holders, and those that take most time.
+    Activity,
+    /// Change a table's definition while clients write.
+    Alter(alter::Args),
     /// Take a base backup of this host's server now.
     Backup,
     /// Show the spans of time that can be restored, and the base backups.
@@ -47,6 +53,10 @@ enum Action {
     },
     /// Restore the database to a time or a transaction, in place or into a directory.
     Restore(restore::Args),
+    /// Get one dropped or emptied table back from the backups.
+    RestoreTable(copy::TableArgs),
+    /// Copy the databases from the backups into a dump or onto another server, as for staging.
+    Copy(copy::Args),
     /// Accept the losses of restorable points that `status` reports.
     Acknowledge,
     /// Make this cluster the owner of its destination, in the place of another one.
@@ -126,7 +136,7 @@ impl Source {
 
 /// Runs it.
 pub fn run(args: Args, context: &Context) -> Result {
-    if context.remote.is_some() {
+    if context.remote.is_some() && !matches!(args.action, Action::Activity) {
         let help = "log in to a database server, and run it there";
         return Err(Error::new(
             ErrorCode::Usage,
@@ -143,6 +153,10 @@ pub fn run(args: Args, context: &Context) -> Result {
             check(&source.open(&args.config)?, live.as_ref(), context)
         }
         Action::Restore(restore) => restore::run(&restore, &args.config, context),
+        Action::RestoreTable(table) => copy::restore_table(&table, &args.config, context),
+        Action::Copy(copy) => copy::run(&copy, &args.config, context),
+        Action::Activity => alter::activity(context),
+        Action::Alter(alter) => alter::run(&alter, context),
         Action::Acknowledge => daemon::acknowledge(context),
         Action::Claim => daemon::claim(&Source::default().open(&args.config)?, context),
         Action::Import(import) => import::run(import, &args.config, context),

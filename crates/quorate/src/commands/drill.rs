@@ -8,12 +8,14 @@ use quorate_client::context::Context;
 use quorate_client::error::{Exit, Result};
 use quorate_operations::drill::{self, Drill, Options};
 
+use crate::site_files::{NewSecrets, SiteFiles};
+
 /// Arguments.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// The fault to inject.
+    /// The fault to inject, or `site`.
     #[arg(value_parser = parser())]
-    name: Drill,
+    name: Name,
     /// The resource to observe; of a group, its last member [default: the first group, or else the
     /// first primitive].
     #[arg(long, short)]
@@ -41,6 +43,12 @@ pub struct Args {
     back_within: u64,
 }
 
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Name {
+    Fault(Drill),
+    Site,
+}
+
 fn parse_seconds(text: &str) -> std::result::Result<Duration, &'static str> {
     let seconds = text
         .parse()
@@ -50,7 +58,7 @@ fn parse_seconds(text: &str) -> std::result::Result<Duration, &'static str> {
 }
 
 /// Reads a drill's name.
-fn parser() -> impl TypedValueParser<Value = Drill> {
+fn parser() -> impl TypedValueParser<Value = Name> {
     let value = |drill: Drill| {
         let value = PossibleValue::new(drill.name()).help(help(drill));
         if drill == Drill::LeaderKilled {
@@ -59,8 +67,33 @@ fn parser() -> impl TypedValueParser<Value = Drill> {
             value
         }
     };
-    PossibleValuesParser::new(Drill::ALL.map(value))
-        .map(|name| Drill::parse(&name).unwrap_or(Drill::LeaderKilled))
+    let site = PossibleValue::new("site").help("With --site: a switchover, each way in, a state transfer, a restore, a renewal and a reboot");
+    PossibleValuesParser::new(Drill::ALL.map(value).into_iter().chain([site])).map(
+        |name| match name.as_str() {
+            "site" => Name::Site,
+            name => Name::Fault(Drill::parse(name).unwrap_or(Drill::LeaderKilled)),
+        },
+    )
+}
+
+fn whole_site(only_shows: bool, context: &Context) -> Result {
+    let site = crate::cli::site::selected()?;
+    let secrets = SiteFiles::read(&site.file, NewSecrets::Discard)?.secrets;
+    let Some(report) = drill::site::run(&site, &secrets, context, only_shows)? else {
+        return Ok(Exit::Done);
+    };
+    if context.json {
+        let mut json = serde_json::json!(report);
+        json["good"] = report.has_passed().into();
+        println!("{json}");
+    } else {
+        println!("{report}");
+    }
+    Ok(if report.has_passed() {
+        Exit::Done
+    } else {
+        Exit::Attention
+    })
 }
 
 fn help(drill: Drill) -> &'static str {
@@ -80,8 +113,11 @@ fn help(drill: Drill) -> &'static str {
 
 /// Runs one.
 pub fn run(args: Args, context: &Context) -> Result {
+    let Name::Fault(drill) = args.name else {
+        return whole_site(args.show, context);
+    };
     let options = Options {
-        drill: args.name,
+        drill,
         resource: args.resource,
         probe: args.probe,
         via: args.via,
@@ -116,12 +152,12 @@ mod tests {
                 .clone()
                 .try_get_matches_from(["drill", name])
                 .ok()?
-                .remove_one::<Drill>("name")
+                .remove_one::<Name>("name")
         };
         for drill in Drill::ALL {
-            assert_eq!(read(drill.name()), Some(drill));
+            assert_eq!(read(drill.name()), Some(Name::Fault(drill)));
         }
-        assert_eq!(read("daemon-death"), Some(Drill::LeaderKilled));
+        assert_eq!(read("daemon-death"), Some(Name::Fault(Drill::LeaderKilled)));
         assert_eq!(read("nothing"), None);
     }
 }

@@ -20,6 +20,7 @@ pub mod client;
 pub mod clustercheck;
 pub mod completions;
 pub mod configure;
+pub mod connect;
 pub mod connections;
 pub mod database;
 pub mod directories;
@@ -38,6 +39,7 @@ pub mod maintenance;
 pub mod man_pages;
 pub mod metrics;
 pub mod move_;
+pub mod notify;
 pub mod online;
 pub mod plan;
 pub mod property;
@@ -103,6 +105,8 @@ verbs! {
     Web => web;
     /// Print the cluster's metrics in Prometheus' format.
     Metrics => metrics;
+    /// Test the mail and the webhooks by which a site reports its problems.
+    Notify => notify;
     /// Collect the logs, states and decisions of all nodes into an archive; read it before you share it.
     Report => report;
     /// Put a node in standby, which moves its resources to other nodes.
@@ -133,8 +137,10 @@ verbs! {
     Fence => fence;
     /// Show a Galera cluster's state, switch its writer, or force a bootstrap.
     Galera => galera;
-    /// Back up the database, restore it to a point in time, or import databases.
+    /// Back up, restore, copy or import databases; see their activity; change a large table.
     Database => database;
+    /// Run on an application's host, and carry its connections through a change of the writer.
+    Connect => connect;
     /// Grant, revoke or list the tickets that resources depend on.
     Ticket => ticket;
     /// Run a resource's agent manually, as the cluster would.

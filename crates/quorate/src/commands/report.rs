@@ -8,7 +8,7 @@ use std::process::Command;
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use quorate_client::clock;
-use quorate_client::configure::Current;
+
 use quorate_client::context::Context;
 use quorate_client::error::{Error, ErrorCode, Exit, Result};
 use quorate_model::crm::{self, MASK};
@@ -43,7 +43,8 @@ type Entry = (String, String);
 /// Collects it. Exits with 6 if something is missing.
 pub fn run(args: Args, context: &Context) -> Result {
     let usage = |reason, help| Err(Error::new(ErrorCode::Usage, reason, help).exit(Exit::Usage));
-    if context.remote.is_some() {
+    let site = crate::cli::site::selected().ok();
+    if context.remote.is_some() && site.is_none() {
         return usage(
             "a report cannot be made with --remote",
             "run it on a node, which knows the secrets to remove",
@@ -93,12 +94,21 @@ pub fn run(args: Args, context: &Context) -> Result {
         ),
     ];
     let commands = commands(from_ms / 1000, to_ms / 1000 + 1);
+    let run = |node: &str, script: &str| match &site {
+        Some(site) => site
+            .hosts
+            .run(node, script)
+            .map_err(|problem| problem.message),
+        None if node == current.local.name => run_here(script),
+        None => remote
+            .run(node, node, script)
+            .map_err(|problem| problem.message),
+    };
     let mut missing = Vec::new();
     std::thread::scope(|scope| {
         let members = current.state.members.keys();
-        let threads = Vec::from_iter(
-            members.map(|node| scope.spawn(|| collect(&current, &remote, &node.0, &commands))),
-        );
+        let threads =
+            Vec::from_iter(members.map(|node| scope.spawn(|| collect(&run, &node.0, &commands))));
         for (found, problem) in threads.into_iter().filter_map(|thread| thread.join().ok()) {
             entries.extend(found);
             missing.extend(problem);
@@ -163,33 +173,28 @@ fn commands(from_s: i64, to_s: i64) -> [(&'static str, String); 8] {
     ]
 }
 
+fn run_here(script: &str) -> std::result::Result<String, String> {
+    let output = Command::new("sh")
+        .args(["-c", script])
+        .output()
+        .map_err(|error| error.to_string())?;
+    let text = |bytes| String::from_utf8_lossy(bytes).into_owned();
+    output
+        .status
+        .success()
+        .then(|| text(&output.stdout))
+        .ok_or_else(|| text(&output.stderr))
+}
+
 /// A node's files, up to the first that cannot be read, and why it cannot.
 fn collect(
-    current: &Current,
-    remote: &Remote,
+    run: &impl Fn(&str, &str) -> std::result::Result<String, String>,
     node: &str,
     commands: &[(&str, String)],
 ) -> (Vec<Entry>, Option<String>) {
-    let run = |script: &str| -> std::result::Result<String, String> {
-        if node != current.local.name {
-            return remote
-                .run(node, node, script)
-                .map_err(|problem| problem.message);
-        }
-        let output = Command::new("sh")
-            .args(["-c", script])
-            .output()
-            .map_err(|error| error.to_string())?;
-        let text = |bytes| String::from_utf8_lossy(bytes).into_owned();
-        output
-            .status
-            .success()
-            .then(|| text(&output.stdout))
-            .ok_or_else(|| text(&output.stderr))
-    };
     let mut entries = Vec::new();
     for (file, script) in commands {
-        match run(script) {
+        match run(node, script) {
             Ok(text) => entries.push((format!("{node}/{file}"), text)),
             Err(why) => {
                 return (

@@ -8,7 +8,7 @@ use std::time::Instant;
 use quorate_client::configure::read_backup;
 use quorate_client::context::Context;
 use quorate_client::error::{Error, ErrorCode, Exit, Result};
-use quorate_site::up::{Change, Mode, Operator, Options, Progress, plan_text, up};
+use quorate_site::up::{Change, Mode, Operated, Operator, Options, Progress, plan_text, up};
 use quorate_site::{Port, firewall};
 use serde_json::json;
 
@@ -115,6 +115,13 @@ pub fn run(args: Args, context: &Context) -> Result {
     );
     drop(terminal.begin_line());
     let changes = changes.map_err(site_error)?;
+    if !args.plan
+        && let Err(error) = Operated::remember(&args.site, &options.access)
+    {
+        eprintln!(
+            "warning: cannot remember the options of the remote shell, so repeat them with --site: {error}"
+        );
+    }
     let seconds = terminal.begun.elapsed().as_secs_f64();
     let ports = firewall::ports(&files.site);
     if context.json {

@@ -2,10 +2,12 @@
 
 use std::path::PathBuf;
 
+use quorate_client::configure::Current;
 use quorate_client::context::Context;
 use quorate_client::error::{Error, ErrorCode, Exit, Result};
 use quorate_client::reader::Source;
 use quorate_probe::settings::{self, Settings};
+use quorate_status::services::is_entrance_open;
 use quorate_watch::Attempt;
 use serde_json::json;
 
@@ -14,7 +16,7 @@ const LOCK_FILE: &str = "/run/quorate-watch.lock";
 /// Arguments.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// Make one request to each service at the virtual address, print the results, and exit with 6 if one fails.
+    /// Make one request to each service at the virtual address and at each open entrance, print the results, and exit with 6 if one fails.
     #[arg(long)]
     once: bool,
     /// The settings that `quorate up` has written.
@@ -22,18 +24,35 @@ pub struct Args {
     config: PathBuf,
 }
 
+fn invalid(reason: String) -> Error {
+    let help = "run this as root, on a host of a site; `quorate up` writes the file. To follow the cluster, run `quorate status --watch`";
+    Error::new(ErrorCode::InvalidFile, reason, help).exit(Exit::Configuration)
+}
+
+/// Reads the settings of this host's `quorate watch`.
+pub fn read_settings(path: &std::path::Path) -> Result<Settings> {
+    let source = Source::read(path).map_err(|error| invalid(error.reason))?;
+    // The parser's message could quote the password.
+    toml::from_str(source.exact_text()?).map_err(|_| invalid(format!("{} is damaged", source.name)))
+}
+
 /// Runs until it is stopped, or once.
 pub fn run(args: Args, context: &Context) -> Result {
-    let invalid = |reason: String| {
-        let help = "run this as root, on a host of a site; `quorate up` writes the file. To follow the cluster, run `quorate status --watch`";
-        Error::new(ErrorCode::InvalidFile, reason, help).exit(Exit::Configuration)
-    };
-    let source = Source::read(&args.config).map_err(|error| invalid(error.reason))?;
-    // The parser's message could quote the password.
-    let settings: Settings = toml::from_str(source.exact_text()?)
-        .map_err(|_| invalid(format!("{} is damaged", source.name)))?;
+    let settings = read_settings(&args.config)?;
     if args.once {
-        return Ok(show(&quorate_watch::once(settings), context));
+        let has_entrances = settings
+            .services
+            .iter()
+            .any(|service| !service.at_entrances.is_empty());
+        let current = has_entrances
+            .then(|| Current::fetch_or_time_out(context).ok())
+            .flatten();
+        let is_open = |host: &str| {
+            current
+                .as_ref()
+                .is_none_or(|current| is_entrance_open(&current.state, host))
+        };
+        return Ok(show(&quorate_watch::once(&settings, is_open), context));
     }
     // Two processes would consume each other's messages, and overwrite each other's reports.
     let lock = std::fs::File::create(LOCK_FILE)
@@ -57,18 +76,22 @@ pub fn run(args: Args, context: &Context) -> Result {
 
 fn show(all: &[Attempt], context: &Context) -> Exit {
     if context.json {
-        let one = |it: &Attempt| json!({"service": it.service, "took_ms": it.took.as_millis(), "error": it.error, "is_rejected": it.is_rejected});
+        let one = |it: &Attempt| json!({"service": it.service, "entrance": it.entrance, "took_ms": it.took.as_millis(), "error": it.error, "is_rejected": it.is_rejected});
         println!("{}", json!({"probes": Vec::from_iter(all.iter().map(one))}));
     } else if all.is_empty() {
         println!("This host probes no service.");
     }
     for Attempt {
         service,
+        entrance,
         took,
         error,
         ..
     } in all.iter().filter(|_| !context.json)
     {
+        let service = entrance
+            .as_ref()
+            .map_or_else(|| service.clone(), |host| format!("{service} at {host}"));
         context.say(&match error {
             None => format!("{service}: answered in {} ms", took.as_millis()),
             Some(error) => format!("{service}: FAILED: {error}"),

@@ -116,7 +116,8 @@ fn each_kind_of_fencing_is_refused_with_placeholders_and_fits_its_agent_without_
         let here = directory.path();
         fs::write(here.join("password"), "secret\n").unwrap();
         let mut line = format!(
-            "blueprint openstack --controllers c1=10.0.0.1,c2=10.0.0.2,c3=10.0.0.3 --vip 10.0.0.100 --fence {kind}"
+            "blueprint openstack --controllers c1=10.0.0.1,c2=10.0.0.2,c3=10.0.0.3 --vip 10.0.0.100 --fence {kind} --distribution {}",
+            quorate_lab::own_distribution()
         );
         if ["ipmi", "redfish", "proxmox", "vmware"].contains(&kind) {
             line += " --fence-password-file password";

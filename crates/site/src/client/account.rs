@@ -3,11 +3,11 @@
 use serde_json::json;
 
 use crate::common::mariadb;
-use crate::file::{Site, in_url};
+use crate::file::{Destination, Site, Way};
 use crate::secrets::Secrets;
 use crate::services::security;
 use crate::steps::files::File;
-use crate::template::{Format, fill};
+use crate::template::{Format, fill, template};
 
 /// The files of an application's directory, each with its format and its template.
 const LANGUAGES: [(&str, Format, &str); 6] = [
@@ -46,8 +46,20 @@ const LANGUAGES: [(&str, Format, &str); 6] = [
 /// For the drivers of Python and Ruby that use a C library. MariaDB's reads the first option, and MySQL's the second.
 const VERIFY: &str = "[client]\nssl-verify-server-cert = 1\nssl-mode = VERIFY_IDENTITY\n";
 
+/// Where clients connect, for the service with this port.
+pub fn servers(site: &Site, port: u16) -> Vec<Destination> {
+    let all = site.destinations(site.way, port);
+    // The names are those of the virtual address if there is one.
+    let is_named =
+        site.way == Way::Address || site.address.is_none() && site.entrance_name().is_none();
+    match database_name(site).filter(|_| is_named) {
+        Some(name) => vec![Destination::new(name, all[0].port)],
+        None => all,
+    }
+}
+
 /// The DNS name by which clients should connect.
-pub fn database_name(site: &Site) -> Option<&String> {
+fn database_name(site: &Site) -> Option<&String> {
     site.security.as_ref()?.database_names.first()
 }
 
@@ -60,15 +72,39 @@ fn first_database<'s>(site: &'s Site, user: &'s str) -> &'s str {
     databases.first().copied().unwrap_or_default()
 }
 
+/// The settings of `quorate connect`. It prefers the entrances, whichever way the other settings use.
+fn connector(site: &Site, secrets: &Secrets, user: &str) -> String {
+    let mut ways = Vec::from_iter(
+        site.entrances_to(mariadb::PORT)
+            .into_iter()
+            .map(|(host, address)| (host, address.to_string())),
+    );
+    if ways.is_empty() {
+        ways.push((
+            "virtual address",
+            site.destination(mariadb::PORT).to_string(),
+        ));
+    }
+    template!(Toml, "connect.toml", {
+        "trusted": site.tls().is_offered().then(|| security::authorities::trusted(secrets).concat()),
+        "ways": ways,
+        "user": user,
+        "password": secrets.get(&mariadb::secret_of(user)),
+    })
+}
+
 pub fn files(site: &Site, secrets: &Secrets, user: &str) -> Vec<File> {
-    let (name, address) = (database_name(site).cloned(), site.virtual_address());
+    let servers = servers(site, mariadb::PORT);
     let trusted = security::authorities::trusted(secrets).concat();
     let has_tls = site.tls().is_offered();
     let values = json!({
-        "has_name": name.is_some(),
-        "host": name.clone().unwrap_or_else(|| address.to_string()),
-        "host_in_url": name.unwrap_or_else(|| in_url(address)),
-        "port": mariadb::PORT,
+        "has_name": servers[0].host.parse::<std::net::IpAddr>().is_err(),
+        "host": servers[0].host,
+        "host_in_url": servers[0].host_in_url,
+        "port": servers[0].port,
+        // With several, a client tries one after the other.
+        "hosts": (servers.len() > 1).then(|| Vec::from_iter(servers.iter().map(|server| &server.host))),
+        "hosts_in_url": Vec::from_iter(servers.iter().map(|server| &server.host_in_url)),
         "database": first_database(site, user),
         "user": user,
         "password": secrets.get(&mariadb::secret_of(user)),
@@ -85,6 +121,17 @@ pub fn files(site: &Site, secrets: &Secrets, user: &str) -> Vec<File> {
         LANGUAGES
             .map(|(name, format, template)| private(format!("{user}/{name}"), format, template)),
     );
+    files.push(
+        File::verbatim(
+            format!("{user}/connect.toml"),
+            &connector(site, secrets, user),
+        )
+        .with_mode(0o600),
+    );
+    files.push(File::verbatim(
+        format!("{user}/quorate-connect.service"),
+        include_str!("templates/quorate-connect.service"),
+    ));
     if has_tls {
         files.push(File::verbatim(format!("{user}/ca.pem"), &trusted));
         files.push(File::verbatim(format!("{user}/verify.cnf"), VERIFY));

@@ -1,10 +1,11 @@
 //! What applications, hosts and deployment tools outside the site need in order to use its database and brokers.
 
 mod account;
+mod balancer;
 
 use crate::common::security::TRUSTED_FILE;
 use crate::common::{mariadb, rabbitmq};
-use crate::file::Site;
+use crate::file::{Site, Way};
 use crate::secrets::Secrets;
 use crate::services::openstack::files::{databases, settings_file, tls_workaround, unit_defaults};
 use crate::services::openstack::{keystone, nova};
@@ -22,6 +23,34 @@ pub fn files(site: &Site, secrets: &Secrets) -> Result<Vec<File>> {
         let help = "leave out --client";
         return Err(Error::input("the site has no database", help));
     }
+    let mut all = Vec::new();
+    for way in site.ways() {
+        // A site with both ways has the settings of the second in a directory.
+        let directory = if way == site.ways()[0] {
+            ""
+        } else {
+            "entrances/"
+        };
+        let is_usable =
+            way == Way::Address || site.entrance_name().is_some() || !site.is_control_plane();
+        let own = is_usable
+            .then(|| of_way(&site.by(way), secrets))
+            .into_iter()
+            .flatten();
+        let own = own.chain(
+            balancer::files(site)
+                .into_iter()
+                .filter(|_| way == Way::Entrances),
+        );
+        all.extend(own.map(|file| File {
+            path: format!("{directory}{}", file.path),
+            ..file
+        }));
+    }
+    Ok(all)
+}
+
+fn of_way(site: &Site, secrets: &Secrets) -> Vec<File> {
     let private = |path: &str, text: &str| File::verbatim(path, text).with_mode(0o600);
     let trusted = security::trusted_file(&security::authorities::trusted(secrets));
     let trusted = site.security.as_ref().map(|_| trusted);
@@ -31,7 +60,7 @@ pub fn files(site: &Site, secrets: &Secrets) -> Result<Vec<File>> {
         .filter(|it| !site.is_control_plane() || !site.services.contains_key(*it));
     files.extend(users.flat_map(|name| account::files(site, secrets, name)));
     if !site.is_control_plane() {
-        return Ok(files);
+        return files;
     }
     let messaging = rabbitmq::client_settings(site, secrets);
     files.insert(0, private("messaging.conf", &messaging));
@@ -64,7 +93,7 @@ pub fn files(site: &Site, secrets: &Secrets) -> Result<Vec<File>> {
     };
     let deployed = names.iter().filter(|name| !site.runs(name));
     let kolla = template!(Options, "kolla.yml", {
-        "address": site.virtual_address(),
+        "server": site.destination(mariadb::PORT),
         "url": rabbitmq::url(site, secrets),
         "trusted": site.tls().is_offered().then_some(KOLLA_TRUSTED),
         "accounts": Vec::from_iter(deployed.map(account)),
@@ -72,27 +101,43 @@ pub fn files(site: &Site, secrets: &Secrets) -> Result<Vec<File>> {
     files.push(private("kolla/quorate.yml", &kolla));
     let in_containers = messaging.replace(TRUSTED_FILE, KOLLA_TRUSTED);
     files.push(private("kolla/config/global.conf", &in_containers));
-    Ok(files)
+    files
 }
 
 /// How to connect, without any password. `path` is the site file's.
 pub fn instructions(site: &Site, path: &str) -> Option<String> {
-    let address = crate::file::in_url(site.address.filter(|_| site.kind().has_services())?);
-    let address = account::database_name(site).unwrap_or(&address);
-    let reads = String::from_iter(
-        site.galera
+    if !site.kind().has_services() {
+        return None;
+    }
+    let line = |way| {
+        let site = site.by(way);
+        let servers = Vec::from_iter(
+            account::servers(&site, mariadb::PORT)
+                .iter()
+                .map(ToString::to_string),
+        )
+        .join(" or ");
+        let reads = site
+            .galera
             .read_port
-            .map(|it| format!(", or port {it} for reads")),
-    );
-    let mut lines = vec![format!(
-        "Database: {address}:{}{reads}{}",
-        mariadb::PORT,
-        if site.tls().is_offered() {
-            ", with TLS"
-        } else {
-            ""
-        }
-    )];
+            .map(|port| format!(", or port {} for reads", site.destination(port.get()).port));
+        format!(
+            "Database: {servers}{}{}",
+            String::from_iter(reads),
+            if site.tls().is_offered() {
+                ", with TLS"
+            } else {
+                ""
+            }
+        )
+    };
+    let mut lines = Vec::from_iter(site.ways().into_iter().map(line));
+    lines.extend(site.entrances.as_ref().map(|entrances| {
+        format!(
+            "A load balancer checks each server with HTTP at port {}",
+            entrances.health_port
+        )
+    }));
     let (render, users) = (
         format!(
             "quorate render {} client --client",
@@ -120,6 +165,10 @@ pub fn instructions(site: &Site, path: &str) -> Option<String> {
             "Settings for PHP, Python, Java, Node.js, Ruby and Go are then in client/{first}/"
         ));
     }
+    lines.push(format!(
+        "To operate it from here: quorate --site {} status",
+        quorate_shell::word(path)
+    ));
     Some(lines.join("\n"))
 }
 

@@ -14,11 +14,15 @@ pub const SETTINGS_FILE: &str = "/etc/haproxy/haproxy.cfg";
 /// HAProxy's runtime API.
 pub const ADMIN_SOCKET: &str = "/run/haproxy-admin.sock";
 
-/// Checks that no HAProxy runs without the filter that requires TLS of the database's clients.
+/// Checks that no HAProxy runs without the filter that requires TLS of the database's clients, and that no client can go past it.
 pub fn checks_tls(run: &Run<'_>) -> Result<()> {
     let question = format!("get var {TLS_REFUSAL}");
     let script = sh!(tell_haproxy, ADMIN_SOCKET, question);
     let check = |host: &str| {
+        require(
+            !run.succeeds(host, &sh!(has_shortcut))?,
+            format!("{host} still hands clients straight to its database"),
+        )?;
         let answer = run.sh(host, &script)?;
         require(
             answer.is_empty() || answer.starts_with(TLS_REFUSAL),

@@ -1,8 +1,8 @@
 //! How clients reach the brokers, and how definitions are given to them.
 
 use super::security;
+use crate::file::Site;
 use crate::file::tables::rabbitmq::Settings;
-use crate::file::{Site, in_url};
 use crate::host::sh;
 use crate::secrets::Secrets;
 use crate::steps::Run;
@@ -49,9 +49,8 @@ pub fn url(site: &Site, secrets: &Secrets) -> String {
     let Settings { user, vhost, .. } = &site.rabbitmq;
     let [user, password, vhost] = [user, secrets.get(PASSWORD_SECRET), vhost].map(quote::url);
     format!(
-        "rabbit://{user}:{password}@{}:{}/{vhost}",
-        in_url(site.virtual_address()),
-        port(site)
+        "rabbit://{user}:{password}@{}/{vhost}",
+        site.destination(port(site))
     )
 }
 

@@ -57,11 +57,11 @@ pub fn exceptions_path(site: &Site) -> String {
     format!("{directory}/76-quorate-tls.cnf")
 }
 
-/// The hosts' addresses and the virtual one, followed by the clients' networks. `None` if the site names no networks.
+/// The hosts' addresses and the virtual one, if there is one, followed by the clients' networks. `None` if the site names no networks.
 pub fn clients(site: &Site) -> Option<Vec<String>> {
     let networks = site.security.as_ref()?.client_networks.as_ref()?;
     let own = addresses(site, &site.all_hosts()).into_iter();
-    let own = own.chain([site.virtual_address().to_string()]);
+    let own = own.chain(site.address.map(|address| address.to_string()));
     Some(
         own.chain(networks.iter().map(|it| it.base().to_string()))
             .collect(),
@@ -89,4 +89,16 @@ pub fn renew<'a>(run: &'a Run<'a>) -> Steps<'a> {
         true => on_each(hosts, |host| renew_on(run, host)),
         false => in_turn(hosts.into_iter().map(|host| renew_on(run, host))),
     }
+}
+
+const NAME_BYTES_MAX: usize = 253;
+
+pub fn is_dns_name(name: &str) -> bool {
+    let is_label = |label: &str| {
+        let is_allowed = |c: char| c.is_ascii_alphanumeric() || c == '-';
+        (1..=63).contains(&label.len()) && label.chars().all(is_allowed)
+    };
+    name.len() <= NAME_BYTES_MAX
+        && name.split('.').all(is_label)
+        && name.contains(char::is_alphabetic)
 }

@@ -31,6 +31,30 @@ pub fn secured(site: &Site, address: IpAddr, port: u16, request: Request) -> Tar
     }
 }
 
+/// A service with its probes at the virtual address and the entrances. `request` gets the host of an entrance.
+pub fn as_clients(
+    site: &Site,
+    port: u16,
+    request: impl Fn(Option<&str>) -> Request,
+    service: settings::Service,
+) -> settings::Service {
+    let entrances = site.entrances_to(port).into_iter();
+    settings::Service {
+        at_address: site
+            .address
+            .map(|address| secured(site, address, port, request(None))),
+        at_entrances: entrances
+            .map(|(host, own)| {
+                (
+                    host.to_owned(),
+                    secured(site, own.ip(), own.port(), request(Some(host))),
+                )
+            })
+            .collect(),
+        ..service
+    }
+}
+
 /// A systemd unit that runs on several hosts.
 pub fn unit_service(name: &str, unit: &str, instance: Option<Target>) -> settings::Service {
     settings::Service {

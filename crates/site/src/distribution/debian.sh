@@ -5,6 +5,25 @@ is_installed() {
     states=$(dpkg-query -W -f '${Status}\n' "$@" 2>/dev/null) && ! echo "$states" | grep -qvx 'install ok installed'
 }
 
+# Prints each installed one of the packages with its version.
+installed_versions() {
+    dpkg-query -W -f '${db:Status-Status} ${Package} ${Version}\n' "$@" 2>/dev/null | sed -n 's/^installed //p'
+}
+
+# Prints the same for what would be installed. A new host has no lists of packages yet, so temporary ones are fetched.
+available_versions() {
+    local plan lists code=0
+    if ! plan=$(apt-get --simulate install --no-install-recommends "$@" 2>/dev/null); then
+        lists=$(mktemp -d /var/tmp/quorate-lists.XXXXXX)
+        chmod 755 "$lists"
+        set -- -o Dir::State::Lists="$lists" -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache= "$@"
+        apt-get "$1" "$2" "$3" "$4" "$5" "$6" -qq update >&2 && plan=$(apt-get --simulate install --no-install-recommends "$@") || code=$?
+        rm -rf "$lists"
+    fi
+    printf '%s\n' "$plan" | sed -n 's/^Inst \([^ ]*\) \(\[[^]]*\] \)\{0,1\}(\([^ ]*\) .*/\1 \3/p'
+    return $code
+}
+
 # Whether a file belongs to a package.
 is_packaged() {
     dpkg-query -S "$1" >/dev/null 2>&1

@@ -14,6 +14,8 @@ pub struct Distribution {
     pub scripts: &'static str,
     /// Packages for every host on which `up` sets up a service.
     pub base_packages: &'static [&'static str],
+    /// The series of its packages, as far as they are known.
+    pub versions: &'static [(&'static str, &'static str)],
     /// Where packages put systemd units.
     pub unit_directory: &'static str,
     pub fence_agents: FenceAgents,
@@ -45,6 +47,13 @@ pub enum FenceAgents {
 /// The value of `distribution` that leaves the choice to `up`.
 pub const AUTO: &str = "auto";
 
+/// The oldest series that the generated settings work with.
+pub const OLDEST: [(&str, &str); 3] = [
+    ("mariadb-server", "10.11"),
+    ("haproxy", "2.6"),
+    ("rabbitmq-server", "3.10"),
+];
+
 const DEBIAN_13: Distribution = Distribution {
     name: "debian-13",
     releases: &["debian-13"],
@@ -52,6 +61,13 @@ const DEBIAN_13: Distribution = Distribution {
     family: Family::Debian,
     scripts: include_str!("debian.sh"),
     base_packages: &["resource-agents", "iproute2", "kmod", "dbus", "psmisc"],
+    versions: &[
+        ("mariadb-server", "11.8"),
+        ("galera-4", "26.4"),
+        ("haproxy", "3.0"),
+        ("rabbitmq-server", "4.0"),
+        ("python3-keystone", "27"),
+    ],
     unit_directory: "/lib/systemd/system",
     fence_agents: FenceAgents::Apart,
     can_mirror_queues: false,
@@ -64,6 +80,13 @@ const DEBIAN_12: Distribution = Distribution {
     name: "debian-12",
     releases: &["debian-12"],
     fence_agents: FenceAgents::Together(&["fence-agents"]),
+    versions: &[
+        ("mariadb-server", "10.11"),
+        ("galera-4", "26.4"),
+        ("haproxy", "2.6"),
+        ("rabbitmq-server", "3.10"),
+        ("python3-keystone", "22"),
+    ],
     can_mirror_queues: true,
     can_replicate_replies: false,
     has_wsgi_modules: false,
@@ -71,25 +94,48 @@ const DEBIAN_12: Distribution = Distribution {
     ..DEBIAN_13
 };
 
+const UBUNTU_24: Distribution = Distribution {
+    name: "ubuntu-24.04",
+    releases: &["ubuntu-24.04"],
+    is_tested: false,
+    base_packages: &[
+        "resource-agents-base",
+        "resource-agents-extra",
+        "iproute2",
+        "kmod",
+        "dbus",
+        "psmisc",
+    ],
+    fence_agents: FenceAgents::Together(&["fence-agents-base", "fence-agents-extra"]),
+    versions: &[
+        ("mariadb-server", "10.11"),
+        ("galera-4", "26.4"),
+        ("haproxy", "2.8"),
+        ("rabbitmq-server", "3.12"),
+        ("python3-keystone", "25"),
+    ],
+    can_replicate_replies: true,
+    ..DEBIAN_12
+};
+
 /// Every supported distribution; the first is the default for new sites.
-pub static ALL: [Distribution; 4] = [
+pub static ALL: [Distribution; 5] = [
     DEBIAN_13,
     DEBIAN_12,
+    UBUNTU_24,
     Distribution {
-        name: "ubuntu-24.04",
-        releases: &["ubuntu-24.04"],
-        is_tested: false,
-        base_packages: &[
-            "resource-agents-base",
-            "resource-agents-extra",
-            "iproute2",
-            "kmod",
-            "dbus",
-            "psmisc",
+        name: "ubuntu-26.04",
+        releases: &["ubuntu-26.04"],
+        versions: &[
+            ("mariadb-server", "11.8"),
+            ("galera-4", "26.4"),
+            ("haproxy", "3.2"),
+            ("python3-keystone", "29"),
         ],
-        fence_agents: FenceAgents::Together(&["fence-agents-base", "fence-agents-extra"]),
-        can_replicate_replies: true,
-        ..DEBIAN_12
+        can_mirror_queues: false,
+        has_wsgi_modules: true,
+        has_snapshot_isolation: true,
+        ..UBUNTU_24
     },
     Distribution {
         name: "opensuse",
@@ -98,6 +144,7 @@ pub static ALL: [Distribution; 4] = [
         family: Family::Suse,
         scripts: include_str!("suse.sh"),
         base_packages: &["resource-agents", "iproute2", "kmod", "dbus-1", "psmisc"],
+        versions: &[],
         unit_directory: "/usr/lib/systemd/system",
         fence_agents: FenceAgents::Together(&["fence-agents"]),
         ..DEBIAN_13
@@ -108,6 +155,10 @@ pub static ALL: [Distribution; 4] = [
 pub static UNSTATED: &Distribution = &ALL[1];
 
 impl Distribution {
+    pub fn is_ubuntu(&self) -> bool {
+        self.name.starts_with("ubuntu")
+    }
+
     /// Whether a host with this `ID-VERSION_ID` runs it.
     pub fn is_release(&self, release: &str) -> bool {
         self.releases.iter().any(|it| release.starts_with(it))

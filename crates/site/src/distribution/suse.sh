@@ -4,6 +4,14 @@ is_installed() {
     rpm -q --whatprovides "$@" >/dev/null
 }
 
+installed_versions() {
+    rpm -q --queryformat 'installed %{NAME} %{VERSION}\n' "$@" | sed -n 's/^installed //p'
+}
+
+available_versions() {
+    zypper --non-interactive --quiet install --dry-run "$@" >/dev/null
+}
+
 is_packaged() {
     rpm -qf "$1" >/dev/null 2>&1
 }

@@ -11,7 +11,7 @@ impl Site {
         // A cloud's agent routes an address from outside the hosts' network.
         let address = self
             .address
-            .filter(|_| self.address_resource.is_default())?;
+            .filter(|_| self.address_resource.follows_arp())?;
         let holders = self.hosts.values().filter(|host| !host.role.is_witness());
         let hosts = Vec::from_iter(holders.filter_map(|host| host.address));
         let first = *hosts.first()?;

@@ -4,6 +4,7 @@ mod addresses;
 mod network;
 mod source;
 pub(crate) mod tables;
+mod ways;
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
@@ -17,7 +18,8 @@ pub(crate) use network::in_url;
 pub(crate) use source::Source;
 use tables::defaults::Defaults;
 use tables::storage::Storage;
-use tables::{address, backup, fencing, galera, rabbitmq, security, service, watch};
+use tables::{address, backup, entrances, fencing, galera, rabbitmq, security, service, watch};
+pub(crate) use ways::{Destination, LOOPBACK, Way};
 
 /// A validated site file.
 #[derive(Debug, Clone, Deserialize)]
@@ -26,13 +28,23 @@ pub struct Site {
     /// The cluster's name.
     pub name: String,
     #[serde(rename = "kind")]
-    stated_kind: Option<StatedKind>,
+    pub(crate) stated_kind: Option<StatedKind>,
     pub(crate) distribution: Option<String>,
     /// The file's name and text, to read it again once the hosts' distribution is known.
     #[serde(skip)]
     pub(crate) origin: (String, String),
     /// The virtual address of the database and the APIs.
     pub address: Option<IpAddr>,
+    pub(crate) entrances: Option<entrances::Settings>,
+    /// The entrances are still open, while the site's own services move to the virtual address.
+    #[serde(skip)]
+    pub(crate) is_leaving_entrances: bool,
+    /// Whose settings are written.
+    #[serde(skip)]
+    pub(crate) way: Way,
+    /// Its `configuration` file is known to define no fence device.
+    #[serde(skip)]
+    pub(crate) lacks_own_fence_devices: bool,
     /// The region of OpenStack's endpoints.
     pub(crate) region: Option<String>,
     /// Heartbeat networks, for hosts that do not list their own addresses.
@@ -72,6 +84,9 @@ pub struct Site {
     pub(crate) galera: galera::Settings,
     #[serde(default)]
     pub(crate) watch: watch::Settings,
+    pub(crate) notify: Option<tables::notify::Settings>,
+    #[serde(default)]
+    pub(crate) accounts: tables::accounts::Settings,
     #[serde(default)]
     pub(crate) rabbitmq: rabbitmq::Settings,
     #[serde(default)]
@@ -92,7 +107,7 @@ pub(crate) enum Kind<'a> {
 /// The values of `kind`. Without that key, the roles and tables decide what `up` builds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
-enum StatedKind {
+pub(crate) enum StatedKind {
     /// Only the database.
     Mariadb,
 }
@@ -192,7 +207,7 @@ impl Site {
 
     /// Its `configuration` file can define some too.
     pub(crate) fn may_have_fence_devices(&self) -> bool {
-        self.fencing.is_some() || self.configuration.is_some()
+        self.fencing.is_some() || self.configuration.is_some() && !self.lacks_own_fence_devices
     }
 
     pub(crate) fn tls(&self) -> security::Tls {
@@ -285,14 +300,25 @@ impl Site {
             .unwrap_or(Ipv4Addr::UNSPECIFIED.into())
     }
 
-    /// The virtual address; validation ensures that a site with a database has one.
+    /// The virtual address; validation ensures that a site with a database has one, unless it has entrances.
     pub(crate) fn virtual_address(&self) -> IpAddr {
         self.address.unwrap_or(Ipv4Addr::UNSPECIFIED.into())
     }
 
     /// Whether the services use IPv6; validation ensures that all their addresses are of one kind.
     pub(crate) fn is_ipv6(&self) -> bool {
-        self.virtual_address().is_ipv6()
+        self.first_address()
+            .is_some_and(|address| address.is_ipv6())
+    }
+
+    /// The virtual address, or else that of the first server.
+    pub(crate) fn first_address(&self) -> Option<IpAddr> {
+        let own = self
+            .hosts
+            .values()
+            .filter(|host| host.role.is_in_galera())
+            .find_map(|host| host.address);
+        self.address.or(own)
     }
 
     /// Whether `up` runs one of `[services]`.

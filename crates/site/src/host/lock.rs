@@ -70,7 +70,7 @@ impl Lock {
             }),
             None => Err(Error::diagnosed(
                 format!("{host}: cannot take the lock in /run"),
-                "log in as root, or pass --sudo",
+                super::ROOT_HELP,
             )),
         }
     }

@@ -16,6 +16,9 @@ pub(crate) use script::{STATE, Script, Words, cmd, defines, sh};
 
 use crate::Result;
 
+/// For a host on which commands do not run as root.
+pub(crate) const ROOT_HELP: &str = "log in as root, or as a user who may run sudo without a password: set ssh = \"USER@HOST\" in the site file; with --via, pass --sudo";
+
 /// The hosts of a site.
 pub(crate) trait Hosts: Sync {
     /// Runs a script that stops at its first failing command, and returns its output.
@@ -39,7 +42,7 @@ pub(crate) struct Connected {
 }
 
 impl Connected {
-    fn destination(&self, host: &str) -> String {
+    pub fn destination(&self, host: &str) -> String {
         locked(&self.destinations)
             .get(host)
             .map_or(host, String::as_str)

@@ -23,13 +23,13 @@ const SESSIONS_MAX: usize = 6;
 const SSH_FAILED: i32 = 255;
 
 /// How to reach hosts.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Access {
     /// A command prefix in place of ssh; `{node}` is replaced with the host's name.
     pub via: Option<String>,
     /// A configuration file for ssh.
     pub ssh_config: Option<PathBuf>,
-    /// Run the scripts with sudo.
+    /// Run the scripts with sudo. Over ssh, every user other than root does so anyway.
     pub uses_sudo: bool,
 }
 
@@ -126,15 +126,26 @@ impl Remote {
         }
     }
 
-    pub(super) fn command(&self, host: &str, destination: &str, words: &[&str]) -> Command {
-        let sudo: &[&str] = if self.access.uses_sudo {
-            &["sudo", "-n"]
-        } else {
-            &[]
+    /// The local command that runs `words` as root on a host.
+    pub fn words(&self, host: &str, destination: &str, words: &[&str]) -> Vec<String> {
+        let sudo: &[&str] = match self.access {
+            Access {
+                uses_sudo: true, ..
+            } => &["sudo", "-n"],
+            Access { via: None, .. } => &[
+                "sh",
+                "-c",
+                r#"[ "$(id -u)" = 0 ] || set -- sudo -n "$@"; exec "$@""#,
+                "sh",
+            ],
+            _ => &[],
         };
-        let words = self
-            .transport()
-            .words(host, destination, &[sudo, words].concat());
+        self.transport()
+            .words(host, destination, &[sudo, words].concat())
+    }
+
+    pub(super) fn command(&self, host: &str, destination: &str, words: &[&str]) -> Command {
+        let words = self.words(host, destination, words);
         let mut command = Command::new(&words[0]);
         command
             .args(&words[1..])

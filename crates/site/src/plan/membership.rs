@@ -5,10 +5,12 @@ use super::{Action, Observed, Plan};
 use crate::file::Site;
 use crate::{Error, Result};
 
-/// The members that are not in the site, or whose hosts were reinstalled.
+/// The members that are not in the site, or whose hosts were reinstalled or have a copied disk.
 pub fn leaving<'a>(site: &Site, seen: &'a Observed) -> Vec<&'a String> {
     let stays = |it: &String| {
-        site.hosts.contains_key(it) && (seen.enrolled.contains(it) || seen.absent.contains(it))
+        site.hosts.contains_key(it)
+            && !seen.copies.contains_key(it)
+            && (seen.enrolled.contains(it) || seen.absent.contains(it))
     };
     seen.members.keys().filter(|it| !stays(it)).collect()
 }
@@ -31,7 +33,17 @@ impl Plan {
     /// This comes before the new files, which close the firewall to the hosts that leave.
     pub(super) fn depart(&mut self, site: &Site, seen: &Observed) -> Result<()> {
         let (leaving, mut replicas) = (leaving(site, seen), seen.replicas.clone());
-        for host in &leaving {
+        for (host, member) in &seen.copies {
+            let copy = match host == member {
+                true => "an old copy of its disk".to_owned(),
+                false => format!("a copy of the disk of {member}"),
+            };
+            self.consequences.push(format!("{host} runs from {copy}; it will be treated as reinstalled, and get its data from the other hosts"));
+        }
+        for host in leaving
+            .iter()
+            .filter(|host| !seen.copies.contains_key(**host))
+        {
             self.consequences.push(match (site.hosts.contains_key(*host), seen.members[*host].is_online) {
                 (true, _) => format!("{host} does not have the state of the member of that name, which will be removed and join again"),
                 (false, false) => format!("{host} is not in the site file, and will be removed from the cluster"),
@@ -102,8 +114,10 @@ impl Plan {
             .into_iter()
             .filter(|it| seen.enrolled.contains(*it))
         {
-            self.consequences
-                .push(format!("{host} is no longer a member, and will join again"));
+            let is_told = seen.copies.contains_key(host);
+            self.consequences.extend(
+                (!is_told).then(|| format!("{host} is no longer a member, and will join again")),
+            );
             self.then(Action::Reset(host.clone()));
         }
         Ok(())

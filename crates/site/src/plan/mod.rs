@@ -48,7 +48,10 @@ impl Plan {
                 .filter(|it| it.is_known)
                 .map(|it| format!("a change is undone: {}", it.line)),
         );
-        for key in seen.changed().filter(|it| refusals::interrupts(it, seen)) {
+        for key in seen
+            .changed()
+            .filter(|it| refusals::interrupts(site, it, seen))
+        {
             plan.consequences.push(format!(
                 "clients that depend on `{key}` are not served until they have the new value"
             ));

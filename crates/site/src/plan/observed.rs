@@ -88,6 +88,8 @@ pub struct Observed {
     pub replicas: BTreeMap<String, Replicas>,
     /// The site's hosts whose brokers have none of its data.
     pub empty_brokers: Names,
+    /// The hosts whose disks are old copies, or copies of another member's. Each has the member whose disk it was.
+    pub copies: BTreeMap<String, String>,
     pub writer: Option<String>,
     /// Instances that run with outdated files, or will once the files are written.
     pub due: BTreeSet<Instance>,

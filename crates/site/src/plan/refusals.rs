@@ -6,19 +6,18 @@ use crate::file::Site;
 use crate::{Error, ErrorKind, Result};
 
 /// Whether clients must change too, and are not served in between.
-pub fn interrupts(key: &str, seen: &Observed) -> bool {
+pub fn interrupts(site: &Site, key: &str, seen: &Observed) -> bool {
     let existed = seen
         .difference
         .iter()
         .any(|it| it.get(key).is_some_and(Option::is_some));
-    [
-        "address",
-        "rabbitmq.user",
-        "rabbitmq.vhost",
-        "rabbitmq.queues",
-    ]
-    .contains(&key)
-        || existed && key.starts_with("services.") && key.ends_with(".apis")
+    match key {
+        // The clients of a site without one had its entrances.
+        "address" => existed || site.entrances.is_none(),
+        "entrances" | "entrances.name" | "entrances.health_port" => existed,
+        "rabbitmq.user" | "rabbitmq.vhost" | "rabbitmq.queues" => true,
+        _ => existed && key.starts_with("services.") && key.ends_with(".apis"),
+    }
 }
 
 /// Whether an instance with the earlier value works beside those with the new one.

@@ -6,6 +6,7 @@ use quorate_credentials::certificate;
 
 use crate::common;
 use crate::file::Site;
+use crate::file::tables::notify;
 use crate::secrets::{Entry, FENCING, Secrets, line, random};
 use crate::services::security::authorities;
 use crate::services::{self, backup, rabbitmq};
@@ -18,7 +19,7 @@ impl Secrets {
         text: &str,
         resolve: impl Fn(Entry) -> std::result::Result<String, String>,
     ) -> Result<Self> {
-        let help = "write each secret as \"NAME\" = 'VALUE', { file = \"PATH\" } or { env = \"VARIABLE\" }";
+        let help = "write each secret as \"NAME\" = 'VALUE', { file = \"PATH\" }, { env = \"VARIABLE\" } or { command = \"LINE\" }";
         let error = |offset, what: &str| {
             let line = line_number(text, offset);
             Error::input(format!("{name}:{line}: {what}"), help)
@@ -104,6 +105,19 @@ impl Secrets {
 
     /// Fails if a secret that only the operator knows is missing.
     pub fn require_given(&self, site: &Site, file: &str) -> Result<()> {
+        for (key, _) in site
+            .notify
+            .iter()
+            .flat_map(notify::Settings::urls)
+            .filter(|(_, url)| *url == notify::SECRET)
+        {
+            if !notify::is_url(key, self.get(&format!("notify.{key}"))) {
+                return Err(Error::input(
+                    format!("{file} does not contain a valid URL for `{key}` of [notify]"),
+                    format!("add the line \"notify.{key}\" = 'URL'"),
+                ));
+            }
+        }
         let hosts = services::fencing::hosts_with_secrets(site);
         if hosts.iter().any(|name| self.fencing(name).is_empty()) {
             return Err(Error::input(

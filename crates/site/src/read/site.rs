@@ -35,6 +35,9 @@ impl Site {
             servers.for_each(|it| it.role = Role::Controller);
             site.validate_database_site(&source)?;
         }
+        if site.address.is_none() && matches!(site.kind(), Kind::Galera) {
+            site.entrances.get_or_insert_default();
+        }
         openstack::complete(&mut site);
         site.validate_cluster(&source)?;
         site.validate_hosts(&source)?;
@@ -102,10 +105,12 @@ impl Site {
                     "each host needs its own address, which differs from the virtual address",
                 )?;
                 source.require(
-                    self.address
-                        .is_none_or(|it| it.is_ipv4() == address.is_ipv4()),
+                    self.first_address()
+                        .is_none_or(|first| first.is_ipv4() == address.is_ipv4()),
                     &at("address"),
-                    &format!("{address} and the virtual address are of different IP versions"),
+                    &format!(
+                        "{address} and the site's other addresses are of different IP versions"
+                    ),
                     "use IPv4 or IPv6 for all of them; the heartbeat networks may use either",
                 )?;
                 addresses.push(address);
@@ -170,6 +175,12 @@ impl Site {
             "the site has no controllers, so it does not run Galera",
             "remove the [galera] table",
         )?;
+        source.require(
+            self.entrances.is_none() || matches!(kind, Kind::Galera),
+            &["entrances"],
+            "only a site with Galera has entrances",
+            "remove the [entrances] table",
+        )?;
         match kind {
             Kind::Cluster => return Ok(()),
             Kind::SharedDisk(_) => {
@@ -184,10 +195,14 @@ impl Site {
         }
         self.address_resource.validate(source)?;
         source.require(
-            self.address.is_some(),
+            self.address.is_some() || source.keys(&["address_resource"]).is_empty(),
+            &["address_resource"],
+            "the site has no virtual address for [address_resource]",
+            "remove the table, or add address = \"…\" above the first table",
+        )?;
+        source.require( self.address.is_some() || self.entrances.is_some(),
             &["address"],
-            "the site has no virtual address",
-            "add address = \"…\" above the first table, with an unused address on the hosts' network",
+            "a site with shared disks needs a virtual address", "add address = \"…\" above the first table, with an unused address on the hosts' network",
         )
     }
 

@@ -4,6 +4,8 @@ use std::borrow::Cow;
 
 use serde::Serialize;
 
+use crate::file::Site;
+
 /// A port of a service.
 #[derive(Debug, Clone)]
 pub struct Endpoint {
@@ -17,10 +19,18 @@ pub struct Endpoint {
 /// One of the sockets of an endpoint.
 #[derive(Debug, Clone, Copy)]
 pub struct Place {
-    /// It is at the virtual address, and not at a host's own.
-    pub is_virtual: bool,
+    pub at: At,
     pub port: u16,
     pub audience: Audience,
+}
+
+/// The address of a socket.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum At {
+    OwnAddress,
+    /// All addresses of a server.
+    Entrance,
+    VirtualAddress,
 }
 
 /// Who needs to reach a socket.
@@ -43,9 +53,11 @@ pub enum Reach {
     Controllers,
     /// All hosts of the site.
     Hosts,
+    /// Anyone, at the hosts' own addresses.
+    Anyone,
     /// Clients, at the virtual address, which moves with the service.
     Moving,
-    /// Clients, at the virtual address, through the section of HAProxy with this name.
+    /// Clients, at the virtual address and the entrances, through the section of HAProxy with this name.
     Balanced(Cow<'static, str>, Balancing),
 }
 
@@ -89,40 +101,50 @@ impl Endpoint {
         }
     }
 
-    pub fn places(&self) -> Vec<Place> {
-        let place = |is_virtual, port, audience| Place {
-            is_virtual,
+    pub fn places(&self, site: &Site) -> Vec<Place> {
+        let own = |port, audience| Place {
+            at: At::OwnAddress,
             port,
             audience,
         };
-        let (shared, own) = (
-            |who| place(true, self.port, who),
-            |port, who| place(false, port, who),
-        );
+        let shared = |audience| {
+            let at_address = site.address.map(|_| (At::VirtualAddress, self.port));
+            let at_entrance = site
+                .entrances
+                .as_ref()
+                .map(|_| (At::Entrance, site.entrance_port(self.port)));
+            at_address
+                .into_iter()
+                .chain(at_entrance)
+                .map(move |(at, port)| Place { at, port, audience })
+        };
         match self.reach {
             Reach::Balanced(
                 _,
                 Balancing::Http {
                     own_port, tls_port, ..
                 },
-            ) => {
-                let mut all = vec![
-                    shared(Audience::Anyone),
-                    own(tls_port.unwrap_or(own_port), Audience::Servers),
-                ];
-                all.extend(tls_port.map(|_| own(own_port, Audience::Host)));
-                all
-            }
+            ) => shared(Audience::Anyone)
+                .chain([own(tls_port.unwrap_or(own_port), Audience::Servers)])
+                .chain(tls_port.map(|_| own(own_port, Audience::Host)))
+                .collect(),
             Reach::Moving | Reach::Balanced(_, Balancing::Readers { .. }) => {
-                vec![shared(Audience::Clients)]
+                shared(Audience::Clients).collect()
             }
-            Reach::Balanced(..) => {
-                vec![shared(Audience::Clients), own(self.port, Audience::Servers)]
-            }
-
+            Reach::Balanced(..) => shared(Audience::Clients)
+                .chain([own(self.port, Audience::Servers)])
+                .collect(),
             Reach::Local => vec![own(self.port, Audience::Host)],
             Reach::Controllers => vec![own(self.port, Audience::Servers)],
             Reach::Hosts => vec![own(self.port, Audience::Hosts)],
+            Reach::Anyone => vec![own(self.port, Audience::Anyone)],
+        }
+    }
+
+    pub fn purpose_at(&self, place: Place) -> String {
+        match place.at {
+            At::Entrance => format!("{}, at the entrance", self.purpose),
+            At::OwnAddress | At::VirtualAddress => self.purpose.to_string(),
         }
     }
 

@@ -1,13 +1,16 @@
 //! The services that `up` sets up. Each has a folder with its settings, templates, scripts, steps and snapshots.
 
+mod address;
 pub mod backup;
 pub mod connections;
 mod endpoint;
+pub mod entrances;
 pub mod fencing;
 pub mod galera;
 pub mod haproxy;
 pub mod memcached;
 pub mod openstack;
+mod platform;
 pub mod rabbitmq;
 pub mod security;
 pub mod shared_disk;
@@ -16,7 +19,7 @@ pub mod tests;
 pub mod watch;
 mod watchdog;
 
-pub use endpoint::{Audience, Balancing, Endpoint, Reach};
+pub use endpoint::{At, Audience, Balancing, Endpoint, Reach};
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -33,9 +36,15 @@ use crate::template::template;
 /// A site's services, each after those that it needs.
 pub fn of(site: &Site) -> Vec<Box<dyn Service + '_>> {
     let mut services: Vec<Box<dyn Service>> = vec![Box::new(fencing::Fencing)];
+    if site.kind().has_services() {
+        services.push(Box::new(platform::Platform));
+    }
     if let Some(settings) = &site.security {
         services.push(Box::new(security::Firewall(settings)));
         services.push(Box::new(security::Security(settings)));
+    }
+    if site.address.is_some() && site.kind().has_services() {
+        services.push(Box::new(address::Address));
     }
     if let Some(settings) = &site.backup {
         services.push(Box::new(backup::Destination(settings)));
@@ -46,19 +55,21 @@ pub fn of(site: &Site) -> Vec<Box<dyn Service + '_>> {
         }
         Kind::Cluster => {}
         Kind::SharedDisk(storage) => services.push(Box::new(shared_disk::SharedDisk(storage))),
-        Kind::Galera if site.is_database_site() => {
-            services.push(Box::new(galera::Galera));
-            services.push(Box::new(haproxy::Haproxy));
-            services.push(Box::new(connections::Connections));
-        }
         Kind::Galera => {
             services.push(Box::new(galera::Galera));
-            services.push(Box::new(memcached::Memcached));
+            if site.is_control_plane() {
+                services.push(Box::new(memcached::Memcached));
+            }
             services.push(Box::new(haproxy::Haproxy));
             services.push(Box::new(connections::Connections));
-            services.push(Box::new(rabbitmq::Rabbitmq));
-            for service in openstack::all(site) {
-                services.push(Box::new(service));
+            if let Some(settings) = &site.entrances {
+                services.push(Box::new(entrances::Entrances(settings)));
+            }
+            if site.is_control_plane() {
+                services.push(Box::new(rabbitmq::Rabbitmq));
+                for service in openstack::all(site) {
+                    services.push(Box::new(service));
+                }
             }
         }
     }
@@ -163,6 +174,11 @@ pub trait Service: Sync {
         Vec::new()
     }
 
+    /// The files that it expects its packages to have.
+    fn paths(&self, site: &Site, role: Role) -> Vec<String> {
+        Vec::new()
+    }
+
     /// System users that no package creates, with their home directories.
     fn users(&self, site: &Site, role: Role) -> Vec<(&'static str, &'static str)> {
         Vec::new()
@@ -238,22 +254,22 @@ pub trait Service: Sync {
 /// The statements that run a systemd unit on every controller.
 fn unit_clone(site: &Site, unit: &str) -> String {
     unit_resource(site, unit, Some(site.controllers().len()), None)
+        + &stop_after_handover(site, unit, true)
 }
 
-/// The statements that run a systemd unit: as a clone, or without `copies` on one host.
+/// The statements of a systemd unit: as a clone, or without `copies` on one host. `meta` is one more meta attribute, with its value.
 fn unit_resource(
     site: &Site,
     unit: &str,
     copies: Option<usize>,
-    health_url: Option<&str>,
+    meta: Option<(&str, &str)>,
 ) -> String {
-    template!(Crm, "unit.crm", {"unit": unit, "copies": copies, "health_url": health_url, "tiebreakers": site.tiebreakers()})
-        + &stop_after_handover(unit, copies.is_some())
+    template!(Crm, "unit.crm", {"unit": unit, "copies": copies, "meta": meta, "tiebreakers": site.tiebreakers()})
 }
 
 /// The statement by which a resource stops only when the virtual address and the writer have arrived elsewhere.
-fn stop_after_handover(unit: &str, is_cloned: bool) -> String {
-    template!(Crm, "stop-last.crm", {"unit": unit, "is_cloned": is_cloned, "writer": common::galera::WRITER})
+fn stop_after_handover(site: &Site, unit: &str, is_cloned: bool) -> String {
+    template!(Crm, "stop-last.crm", {"unit": unit, "is_cloned": is_cloned, "has_address": site.address.is_some(), "writer": common::galera::WRITER})
 }
 
 /// Checks that no two services have the same unit, or the same port at one address.
@@ -263,13 +279,16 @@ pub fn validate_together(site: &Site, source: &Source<'_>) -> Result<()> {
         let name = service.name().to_owned();
         let at = |key| ["services", &name, key];
         for endpoint in service.endpoints(site) {
-            for place in endpoint.places() {
-                let other = ports.insert((place.is_virtual, place.port), endpoint.purpose.clone());
+            for place in endpoint.places(site) {
+                let other = ports.insert(
+                    (place.at == At::VirtualAddress, place.port),
+                    endpoint.purpose_at(place),
+                );
                 source.require(
                     other.is_none(),
                     &at("apis"),
-                    &format!("port {} is used by both {} and {}", place.port, endpoint.purpose, other.unwrap_or_default()),
-                    "choose another `port`, or another `own_port` for the controllers' own addresses",
+                    &format!("port {} is used by both {} and {}", place.port, endpoint.purpose_at(place), other.unwrap_or_default()),
+                    "choose another `port`, or another `own_port` or `entrance_port` for the controllers' own addresses",
                 )?;
             }
         }

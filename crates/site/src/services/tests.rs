@@ -4,7 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
 use super::*;
-use crate::blueprint::tests::{database_example, example, fenced_by, shared_disk_example};
+use crate::blueprint::tests::{
+    database_example, example, fenced_by, shared_disk_example, without_address,
+};
 
 pub const PASSWORD: &str = r#"p'a"s\s $x@:/,#"#;
 
@@ -86,7 +88,7 @@ apis = [{ unit = "wiki", port = 80, own_port = 8080, health = "/ping" }]
 "#;
 
 /// Together they take every branch of the templates.
-fn examples() -> [(&'static str, String); 23] {
+fn examples() -> [(&'static str, String); 29] {
     let other = without("[security]", &example())
         .replace("\"tiebreaker\"", "\"controller\"")
         .replace("\"quorum\"", "\"mirrored\"")
@@ -154,6 +156,22 @@ fn examples() -> [(&'static str, String); 23] {
         ),
         ("database site", database_example()),
         ("names and exceptions", with_exceptions()),
+        ("entrances", without_address(false)),
+        ("control plane with entrances", without_address(true)),
+        (
+            "both ways, and a hook",
+            database_example()
+                + "[entrances]\n[address_resource]\nhook = \"/usr/local/sbin/move\"\n",
+        ),
+        ("Azure", fenced_by("azure")),
+        (
+            "three zones",
+            database_example().replace("[sizes]", "[sizes]\nround_trip_ms = 10"),
+        ),
+        (
+            "Ubuntu 26.04",
+            example().replace("debian-12", "ubuntu-26.04"),
+        ),
     ]
 }
 

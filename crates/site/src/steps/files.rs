@@ -34,8 +34,8 @@ pub struct File {
     pub is_secret: bool,
     /// The condition under which a file that `up` did not write may be replaced without asking.
     pub(crate) replaceable_if: Script,
-    /// The beginning of lines that only a new instance reads. Their change restarts nothing.
-    pub(crate) read_once: Option<&'static str>,
+    /// The beginnings of lines that only a new instance needs. Their change restarts nothing.
+    pub(crate) read_once: &'static [&'static str],
     /// Checks a new version as its consumer reads it, before that replaces the present one. Its last argument is a path.
     pub(crate) verifier: Script,
     /// Gives a new version to the running service, in the same way.
@@ -57,7 +57,7 @@ impl File {
             restarts: Vec::new(),
             is_secret: false,
             replaceable_if: cmd!["false"],
-            read_once: None,
+            read_once: &[],
             verifier: Script::default(),
             loader: Script::default(),
         }
@@ -95,13 +95,13 @@ impl File {
 
     /// Whether a service that has read `earlier` must restart.
     pub(crate) fn outdates(&self, earlier: &str) -> bool {
-        self.read_once.is_none_or(|start| {
-            let matters = |line: &&str| !line.starts_with(start);
-            self.text
+        let matters = |line: &&str| !self.read_once.iter().any(|start| line.starts_with(start));
+        self.read_once.is_empty()
+            || self
+                .text
                 .lines()
                 .filter(matters)
                 .ne(earlier.lines().filter(matters))
-        })
     }
 
     fn given_to(&self, command: &Script) -> Script {

@@ -29,6 +29,9 @@ use crate::plan::Observed;
 use crate::secrets::Secrets;
 use crate::{Error, Result};
 
+/// Exists on a host with a copied disk from its reset until its next boot.
+pub const WAS_RESET: &str = "/run/quorate-site-reset";
+
 /// One run of `up`.
 #[derive(Clone)]
 pub struct Run<'a> {
@@ -194,6 +197,12 @@ impl<'a> Run<'a> {
             .implied_marks
             .iter()
             .any(|it| it.host == host && it.name == mark);
+        // The marks on a copied disk do not count. Those that this run sets after the host's reset do.
+        if self.seen.copies.contains_key(host)
+            && !self.succeeds(host, &cmd!["test", "-e", WAS_RESET])?
+        {
+            return Ok(false);
+        }
         Ok(is_implied || self.succeeds(host, &cmd!["is_marked", mark])?)
     }
 

@@ -40,6 +40,7 @@ pub struct Problem {
     code: String,
     pub what: String,
     pub why: String,
+    pub node: Option<String>,
 }
 
 #[derive(Debug, Clone, Deserialize)]

@@ -45,32 +45,51 @@ impl Round<'_> {
             .names(|role| role != Role::Witness)
             .into_iter()
             .filter(|it| seen.enrolled.contains(*it) && seen.members.contains_key(*it));
-        // A tiebreaker never has the address, so its requests cross the network.
-        let Some(host) = hosts
-            .max_by_key(|it| run.site.hosts[*it].role.is_witness())
+        let (tiebreakers, servers): (Vec<_>, Vec<_>) =
+            hosts.partition(|host| run.site.hosts[*host].role.is_witness());
+        let Some(first) = servers
+            .first()
             .filter(|_| !served.is_empty() && !self.plan.interrupts && !begins_tls)
         else {
             return Ok(());
         };
+        // The probes learn of a new way in before it is open.
+        let is_new = |way: &str| {
+            seen.difference
+                .iter()
+                .any(|all| all.get(way) == Some(&None))
+        };
+        let is_served_at = |host: &str| {
+            let answer = run.json(
+                host,
+                &cmd!["quorate", "--json", "watch", "--once"].allowing(6),
+            )?;
+            // The probes get a new password before their accounts do.
+            let failed = items(&answer["probes"]).iter().filter(|probe| {
+                served.iter().any(|name| probe["service"] == *name)
+                    && probe["is_rejected"] != true
+                    && !is_new(if probe["entrance"].is_null() {
+                        "address"
+                    } else {
+                        "entrances"
+                    })
+            });
+            let errors = failed.filter_map(|probe| {
+                Some(format!(
+                    "{}: {}",
+                    probe["service"].as_str()?,
+                    probe["error"].as_str()?
+                ))
+            });
+            let errors = Vec::from_iter(errors);
+            require(errors.is_empty(), errors.join("; "))
+        };
+        // The requests of a tiebreaker cross the network, but it need not have a way to the clients' address.
         run.wait(
-            &Step::new(host, "clients still served").hint("correct the site's files"),
-            || {
-                let answer = run.json(
-                    host,
-                    &cmd!["quorate", "--json", "watch", "--once"].allowing(6),
-                )?;
-                // The probes get a new password before their accounts do.
-                let failed = items(&answer["probes"]).iter().filter(|it| {
-                    served.iter().any(|name| it["service"] == *name) && it["is_rejected"] != true
-                });
-                let errors = Vec::from_iter(failed.filter_map(|it| {
-                    Some(format!(
-                        "{}: {}",
-                        it["service"].as_str()?,
-                        it["error"].as_str()?
-                    ))
-                }));
-                require(errors.is_empty(), errors.join("; "))
+            &Step::new(first, "clients still served").hint("correct the site's files"),
+            || match tiebreakers.first().map(|host| is_served_at(host)) {
+                Some(Ok(())) => Ok(()),
+                _ => run.each(&servers, is_served_at).map(drop),
             },
         )
     }

@@ -29,6 +29,17 @@ const UNITS: [(&str, &str); 6] = units![
     "galera-python-clustercheck.service"
 ];
 
+macro_rules! contrib {
+    ($($name:literal),*) => { [$((concat!("/usr/share/quorate/contrib/", $name), include_str!(concat!("../../../../contrib/", $name)))),*] };
+}
+
+/// The package's alert rules and dashboard.
+const MONITORING: [(&str, &str); 3] = contrib![
+    "prometheus/alerts.yml",
+    "prometheus/backup-alerts.yml",
+    "grafana/quorate.json"
+];
+
 /// The package's file for each of Quorate's own agents.
 const AGENT: &str = include_str!("../../../../packaging/ocf/native");
 const AGENT_DIRECTORY: &str = "/usr/lib/ocf/resource.d/quorate";
@@ -40,6 +51,8 @@ pub struct Facts {
     pub links: Vec<IpAddr>,
     /// The cluster that its `node.toml` names.
     pub cluster: Option<String>,
+    /// The node that it names.
+    pub node: Option<String>,
     /// What else on the host can disturb the site.
     pub warnings: Vec<String>,
 }
@@ -51,6 +64,12 @@ pub fn is_new_enough(site: &Site, host: &str) -> Script {
         Kind::Cluster => None,
         Kind::SharedDisk(_) => Some("mariadb"),
         Kind::Galera => Some("address-drain"),
+    };
+    let agent = match agent {
+        _ if crate::common::address::is_native(site) => Some("address"),
+        _ if site.entrances.is_some() => Some("entrance"),
+        _ if site.address_resource.hook.is_some() => Some("address-hook"),
+        other => other,
     };
     let file = match agent.filter(|_| !is_witness) {
         Some(name) => format!("{AGENT_DIRECTORY}/{name}"),
@@ -88,7 +107,7 @@ fn examine(run: &Run<'_>, host: &str, adopts: bool) -> Result<Facts> {
     let to_resolve: Vec<&str> = own.heartbeat.iter().filter(is_name).map(|l| &**l).collect();
     let script = sh!(describe_host, PROGRAM, to_resolve);
     let output = run.sh(host, &script).map_err(|error| match error.kind {
-        ErrorKind::Failed => Error::diagnosed(error.message, "log in as root, or pass --sudo"),
+        ErrorKind::Failed => Error::diagnosed(error.message, crate::host::ROOT_HELP),
         _ => error,
     })?;
     let all = |key: &str| -> Vec<&str> {
@@ -105,7 +124,7 @@ fn examine(run: &Run<'_>, host: &str, adopts: bool) -> Result<Facts> {
     refuse(
         first("user") != "0",
         "the remote user is not root".into(),
-        "log in as root, or pass --sudo",
+        crate::host::ROOT_HELP,
     )?;
     require(first("systemd") == "yes", "the host does not run systemd")?;
     refuse(
@@ -177,7 +196,7 @@ fn examine(run: &Run<'_>, host: &str, adopts: bool) -> Result<Facts> {
         );
         Error::diagnosed(message, "correct the site file, or configure the interface")
     })?;
-    let updates = all("updates").into_iter().map(|_| format!("{host} installs updates automatically, and a package can restart its service on all hosts at once; turn that off, and use `quorate up --upgrade`"));
+    let updates = all("updates").into_iter().map(|_| format!("{host} installs updates automatically. That leaves out the site's services, which it would restart on all hosts at once; update those with `quorate up --upgrade`"));
     let firewalls = all("firewall").into_iter().map(|it| format!("{host} runs {it}, which must admit the ports that `quorate up --plan` lists, and TCP port 5407"));
     Ok(Facts {
         warnings: updates
@@ -187,6 +206,7 @@ fn examine(run: &Run<'_>, host: &str, adopts: bool) -> Result<Facts> {
             .collect(),
         name: host.to_owned(),
         links,
+        node: all("name").first().map(|name| (*name).to_owned()),
         cluster: all("cluster").first().map(|name| (*name).to_owned()),
     })
 }
@@ -213,6 +233,7 @@ pub fn install<'a>(run: &'a Run<'a>, host: &'a str, executable: &'a Path) -> Ste
     let needs_packages = !wanted_packages(run.site, host).is_empty();
     in_turn([
         packages(run, host).only_if(needs_packages),
+        steps::follow_up(move || super::packages::require_paths(run, host)),
         users(run, host),
         program(run, host, executable),
         autostart(run, host),
@@ -336,6 +357,12 @@ fn program<'a>(run: &'a Run<'a>, host: &'a str, executable: &'a Path) -> Steps<'
             });
             // The agents come last, because they are what the check looks for.
             let script = (daemon().request().then(units.into_iter().collect()))
+                .then(
+                    MONITORING
+                        .into_iter()
+                        .map(|(path, text)| sh!(write_text, path, "644", text))
+                        .collect(),
+                )
                 .then(sh!(install_program, partial, PROGRAM))
                 .then(agents.collect())
                 .then(cmd!["sync", "-f", AGENT_DIRECTORY]);

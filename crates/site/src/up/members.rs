@@ -210,6 +210,15 @@ pub fn remove(run: &Run<'_>, lead: &str, host: &str) -> Result<()> {
 
 /// Makes a former member ready to join.
 pub fn reset(run: &Run<'_>, host: &str) -> Result<()> {
+    if run.seen.copies.contains_key(host) {
+        // Its services' data is then moved aside, as on a host that was never set up.
+        let marks = [
+            crate::common::galera::PREPARED,
+            crate::common::rabbitmq::PREPARED,
+        ];
+        let forget = crate::host::Script::from_iter(marks.map(|name| cmd!["unmark", name]));
+        run.execute(host, &forget.then(cmd!["touch", crate::steps::WAS_RESET]))?;
+    }
     run.execute(
         host,
         &cmd!["systemctl", "-q", "disable", "--now", "quorate"]

@@ -5,10 +5,13 @@
 mod act;
 mod adopt;
 mod clients;
+
 mod hosts;
 mod members;
 mod observe;
+mod operated;
 mod overrides;
+mod packages;
 mod preflight;
 mod round;
 mod sizes;
@@ -25,14 +28,15 @@ use quorate_model::crm;
 pub use crate::plan::record::{Place, Record, Revision};
 pub use crate::steps::{Change, Operator, Progress};
 pub(crate) use hosts::wanted_packages;
+pub use operated::Operated;
 pub use summary::plan_text;
 
 use crate::file::Site;
 use crate::host::{Access, Connected, Lock, Remote, sh};
 use crate::plan::Observed;
 use crate::secrets::Secrets;
-use crate::services::security;
 use crate::services::shared_disk::Storage;
+use crate::services::{entrances, security};
 use crate::steps::{Run, Step, side_by_side};
 use crate::{Error, ErrorKind, Result, render};
 use round::Round;
@@ -120,10 +124,12 @@ pub fn up(
         .has_services()
         .then(|| sizes::measure(&run))
         .transpose()?;
+    let (measured, round_trips) = measured.unzip();
     site.sizes = site
         .sizes
         .zip(measured)
         .map(|(stated, measured)| stated.or(measured));
+    site.detection_ms = site.detection_ms.max(site.least_detection_ms());
     let mut run = Run::new(&site, secrets, &connected, operator);
     (run.erasable, run.restores, run.is_forced) =
         (&options.format, options.restore.as_ref(), options.is_forced);
@@ -168,13 +174,22 @@ pub fn up(
         operator.show_plan(&planned);
         if let Some(measured) = measured {
             operator.inform(&sizes::table(&site, measured));
+            round_trips
+                .iter()
+                .flatten()
+                .for_each(|text| operator.inform(text));
         }
         return Ok(planned);
     }
     run.agreed = Arc::new(ask(planned, operator)?);
     round.run.agreed = run.agreed.clone();
     let mut changes = run.clone().into_changes();
-    if let Some(first) = security::first_round(&run)? {
+    let with_both_protocols = security::first_round(&run)?;
+    let with_both_ways = entrances::first_round(
+        with_both_protocols.as_ref().unwrap_or(&site),
+        &round.record.settings,
+    );
+    if let Some(first) = with_both_ways.or(with_both_protocols) {
         let mut with_both = run.clone();
         with_both.site = &first;
         changes.extend(Round::plan(&job, &with_both)?.act()?);
@@ -230,7 +245,7 @@ fn reach(run: &Run<'_>) -> Result<(Site, BTreeMap<String, Error>)> {
     {
         let explain = |error| {
             run.explain(
-                &Step::new(host, "inspect").hint("log in as root, or pass --sudo"),
+                &Step::new(host, "inspect").hint(crate::host::ROOT_HELP),
                 error,
             )
         };

@@ -1,5 +1,8 @@
 //! Reads the cluster, its record of the site, and what the operator has stopped. It changes nothing.
 
+use std::collections::BTreeMap;
+
+use quorate_problem::Code;
 use serde_json::Value;
 
 use super::hosts::Facts;
@@ -22,6 +25,11 @@ pub fn enrolled(facts: &[Facts]) -> Vec<&str> {
 pub fn with_quorum<'f>(run: &Run<'_>, facts: &'f [Facts]) -> Option<(&'f str, Status)> {
     let mut answers = enrolled(facts)
         .into_iter()
+        .filter(|host| {
+            facts.iter().any(|own| {
+                own.name == *host && own.node.as_deref().is_none_or(|node| node == *host)
+            })
+        })
         .filter_map(|host| Some((host, run.status(host).ok()?)));
     answers.find(|(_, status)| status.has_quorum)
 }
@@ -68,6 +76,7 @@ pub fn cluster(
     {
         return Err(error.clone());
     }
+    seen.copies = copies(run, facts, &status);
     seen.replicas = guard::replicas(&status, &services::replicated(site));
     if !record.settings.is_empty() {
         seen.implied_marks = implied_marks(&seen);
@@ -76,9 +85,11 @@ pub fn cluster(
     if site.kind().has_services() {
         note_stopped(run, &status, &mut seen)?;
     }
-    let servers = enrolled
-        .iter()
-        .filter(|it| !site.hosts[**it].role.is_witness() && seen.members.contains_key(**it));
+    let servers = enrolled.iter().filter(|it| {
+        !site.hosts[**it].role.is_witness()
+            && seen.members.contains_key(**it)
+            && !seen.copies.contains_key(**it)
+    });
     let has_data = |host: &str| {
         seen.replicas
             .get(galera::RESOURCE)
@@ -131,6 +142,35 @@ pub fn cluster(
         service.observe(&run, &mut seen)?;
     }
     Ok((seen, record, status))
+}
+
+/// See [`Observed::copies`]. The other members know of an old copy until they restart, and the host itself while its daemon runs.
+fn copies(run: &Run<'_>, facts: &[Facts], status: &Status) -> BTreeMap<String, String> {
+    const REFUSED: [Code; 3] = [
+        Code::RejectedStaleDisk,
+        Code::RejectedRemoved,
+        Code::RejectedOtherName,
+    ];
+    let is_outdated = |host: &str| {
+        let mut own = status
+            .blocked
+            .iter()
+            .filter(|problem| problem.node.as_deref() == Some(host));
+        let is_refused = |own: Status| {
+            own.blocked
+                .iter()
+                .any(|problem| problem.is_one_of(&REFUSED))
+        };
+        status.node(host).is_some_and(|node| !node.is_online)
+            && (own.any(|problem| problem.is_one_of(&[Code::NodeOutdated]))
+                || run.status(host).is_ok_and(is_refused))
+    };
+    let members = facts
+        .iter()
+        .filter_map(|host| Some((host.name.clone(), host.node.clone()?)));
+    members
+        .filter(|(host, node)| host != node || is_outdated(host))
+        .collect()
 }
 
 /// An instance that works in the cluster has the site's data. If its mark was deleted, that data would be moved aside as foreign.
@@ -208,6 +248,7 @@ fn note_stopped(run: &Run<'_>, status: &Status, seen: &mut Observed) -> Result<(
         haproxy::UNIT,
         "galera-route",
         "address",
+        quorate_model::ENTRANCE_RESOURCE,
         rabbitmq::UNIT,
         memcached::UNIT,
         shared_disk::DATABASE,

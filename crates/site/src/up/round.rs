@@ -1,4 +1,4 @@
-//! One plan, from the observations to the record of its result. The move of a running site to TLS takes two.
+//! One plan, from the observations to the record of its result. The move of a running site to TLS, or away from its entrances, takes two.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -132,6 +132,7 @@ impl<'a> Round<'a> {
         let (run, lead) = (&self.run, self.lead());
         let inspect = || {
             security::inspect_removal(run)?;
+            run.each(&run.all_hosts(), |host| super::packages::inspect(run, host))?;
             side_by_side(&self.services, |service| service.inspect(run, lead))
                 .into_iter()
                 .collect::<Result<()>>()?;

@@ -26,8 +26,7 @@ describe_host() {
     done
     ! has_automatic_updates >/dev/null 2>&1 || echo updates automatic
     ! systemctl -q is-active firewalld || echo firewall firewalld
-    ! grep -qsx ENABLED=yes /etc/ufw/ufw.conf || echo firewall ufw
-    sed -n 's/^cluster *= *"\(.*\)".*/cluster \1/p' /etc/quorate/node.toml 2>/dev/null || true
+    sed -n 's/^\(cluster\|name\) *= *"\(.*\)".*/\1 \2/p' /etc/quorate/node.toml 2>/dev/null || true
 }
 
 # has_quorate_with PROGRAM FILE VERB...
@@ -131,4 +130,24 @@ print_capacity() {
     awk -v limit="$(read_if_present /sys/fs/cgroup/memory.max)" '$1 == "MemTotal:" {
         bytes = $2 * 1024; if (limit + 0 > 0 && limit + 0 < bytes) bytes = limit; printf "%.0f\n", bytes / 2 ^ 30 }' /proc/meminfo
     df -BG --output=size "$directory" | tr -dc 0-9
+}
+
+# round_trip_us ADDRESS: the best of five TCP handshakes. A closed port answers without a line in a log; a firewall may admit only ssh.
+round_trip_us() {
+    local port best
+    for port in 1 22; do
+        # shellcheck disable=SC2016
+        best=$(timeout 1.5 bash -c 'for try in 1 2 3 4 5; do
+            began=${EPOCHREALTIME/./}
+            : </dev/tcp/"$0"/"$1"
+            echo $((${EPOCHREALTIME/./} - began))
+        done' "$1" $port 2>&1 | awk '/^[0-9]+$/ { if (best == "" || $1 < best) best = $1; next } !/refused/ { exit } END { print best }')
+        [ -z "$best" ] || break
+    done
+    echo "$best"
+}
+
+missing_paths() {
+    local path
+    for path; do [ -e "$path" ] || echo "$path"; done
 }

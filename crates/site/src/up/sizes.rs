@@ -1,26 +1,35 @@
 //! Measures the servers for `[sizes]`, and explains the result.
 
+use std::num::NonZeroU32;
+
 use super::SCRIPTS;
 use crate::Result;
 use crate::common::galera::DATA_DIRECTORY;
 use crate::common::mariadb;
 use crate::file::tables::sizes::{Capacity, GCACHE, MEMCACHED, Size, WORKERS};
-use crate::file::{Kind, Site};
+use crate::file::{Kind, Role, Site};
 use crate::host::{cmd, sh};
 use crate::services::galera;
-use crate::steps::Run;
+use crate::steps::{Run, side_by_side};
 
 const STATE: &str = "capacity";
 
-/// The least that any server has. While one is down, the last measurement applies, so that nothing changes because of that.
-pub fn measure(run: &Run<'_>) -> Result<Capacity> {
-    let servers = run.names(|it| !it.is_witness());
-    if !run.seen.absent.is_empty() {
-        let stored = run.each(&servers, |host| run.sh(host, &cmd!["read_state", STATE]))?;
-        if let Some(capacity) = stored.iter().find_map(|it| serde_json::from_str(it).ok()) {
-            return Ok(capacity);
-        }
+/// A shorter round trip is that of one place.
+const NEAR_US: u32 = 1500;
+
+/// The least that any server has, and a description of the round trips. While a server is down, the last measurement applies, so that
+/// nothing changes because of that.
+pub fn measure(run: &Run<'_>) -> Result<(Capacity, Option<String>)> {
+    let servers = run.names(|role| !role.is_witness());
+    let stored = run.each(&servers, |host| run.sh(host, &cmd!["read_state", STATE]))?;
+    let earlier = stored
+        .iter()
+        .find_map(|text| serde_json::from_str::<Capacity>(text).ok());
+    if let Some(capacity) = earlier.filter(|_| !run.seen.absent.is_empty()) {
+        return Ok((capacity, None));
     }
+    let round_trips = round_trips(run)?;
+    let longest_us = round_trips.iter().map(|trip| trip.us).max();
     let lines = run.each(&servers, |host| {
         run.sh(host, &sh!(print_capacity, DATA_DIRECTORY))
     })?;
@@ -32,12 +41,71 @@ pub fn measure(run: &Run<'_>) -> Result<Capacity> {
             .flatten()
     });
     // Shared disks have no file system yet.
-    Ok(Capacity {
+    let capacity = Capacity {
         cores,
         memory_gb,
         disk_gb: disk_gb.filter(|_| matches!(run.site.kind(), Kind::Galera)),
         memcached_mb: None,
-    })
+        round_trip_ms: match longest_us {
+            Some(us) => NonZeroU32::new((us + 500) / 1000).filter(|_| us >= NEAR_US),
+            None => earlier.and_then(|earlier| earlier.round_trip_ms),
+        },
+    };
+    Ok((
+        earlier.map_or(capacity, |earlier| capacity.or_earlier(earlier)),
+        describe(&round_trips),
+    ))
+}
+
+struct RoundTrip<'a> {
+    hosts: [&'a str; 2],
+    us: u32,
+}
+
+/// Between the members of Galera. A pair whose firewalls answer nothing is left out.
+fn round_trips<'a>(run: &Run<'a>) -> Result<Vec<RoundTrip<'a>>> {
+    let members = run.names(Role::is_in_galera);
+    let pairs = members.iter().enumerate().flat_map(|(index, first)| {
+        members[index + 1..]
+            .iter()
+            .map(move |second| [*first, *second])
+    });
+    let measure = |hosts: [&'a str; 2]| {
+        let answer = run.sh(
+            hosts[0],
+            &sh!(round_trip_us, run.site.address_of(hosts[1]).to_string()),
+        )?;
+        Ok(answer.trim().parse().ok().map(|us| RoundTrip { hosts, us }))
+    };
+    side_by_side(pairs, measure)
+        .into_iter()
+        .filter_map(Result::transpose)
+        .collect()
+}
+
+fn describe(all: &[RoundTrip<'_>]) -> Option<String> {
+    let longest_us = all.iter().map(|trip| trip.us).max()?;
+    let ms = |us: u32| f64::from(us) / 1000.0;
+    let lines = all.iter().map(
+        |RoundTrip {
+             hosts: [first, second],
+             us,
+         }| format!("\n  {first} to {second}: {:.1} ms", ms(*us)),
+    );
+    let cost = match longest_us {
+        ..NEAR_US => {
+            "The hosts are in one place, so the network adds little to a commit.".to_owned()
+        }
+        us => format!(
+            "Each commit waits for about {:.0} ms, so one client or one busy row gets at most {} commits a second. More clients commit side by side.",
+            ms(us),
+            1_000_000 / us
+        ),
+    };
+    Some(format!(
+        "Round trips:{}\n  {cost}",
+        String::from_iter(lines)
+    ))
 }
 
 pub fn store(run: &Run<'_>, measured: Capacity) -> Result<()> {
@@ -83,8 +151,22 @@ pub fn table(site: &Site, measured: Capacity) -> String {
             )
         )
     };
+    let raised = (site.detection_ms == site.least_detection_ms()).then(|| {
+        line(&Size {
+            name: "detection_ms",
+            value: site.detection_ms.to_string(),
+            reason: "at least 20 round trips; Galera's timers follow it".to_owned(),
+        })
+    });
     head.to_owned()
-        + &String::from_iter(site.sizes.unwrap_or(measured).sizes(site).iter().map(line))
+        + &String::from_iter(
+            site.sizes
+                .unwrap_or(measured)
+                .sizes(site)
+                .iter()
+                .map(line)
+                .chain(raised),
+        )
 }
 
 #[cfg(test)]
@@ -100,7 +182,7 @@ mod tests {
             .on("c1: print_capacity", "32 64 200")
             .on("c2: print_capacity", "16 256 900");
         let inputs = inputs(&example());
-        let (measured, mut site) = (measure(&hosts.run(&inputs)).unwrap(), inputs.0.clone());
+        let (measured, mut site) = (measure(&hosts.run(&inputs)).unwrap().0, inputs.0.clone());
         let files = |site: &Site| {
             String::from_iter(
                 crate::render::files(site, &inputs.1, "c1")

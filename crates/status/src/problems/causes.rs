@@ -149,6 +149,29 @@ location jobs-on-synced quorate-backup-jobs rule -inf: not_defined galera-readab
 ";
 
     #[test]
+    fn a_failed_device_follows_from_the_loss_of_its_only_target() {
+        let (state, _) = cluster();
+        let problem = |code, subject| Problem::new(code, subject, "", String::new());
+        let device = |node| {
+            problem(
+                Code::FenceDeviceFailed,
+                Subject::Resource(format!("fence-{node}")),
+            )
+            .on(node)
+        };
+        let mut problems = [
+            problem(Code::LeaseEnded, Subject::Node("n1".into())),
+            device("n1"),
+            device("n2"),
+        ];
+        link(&mut problems, &state, &[]);
+        assert_eq!(
+            problems.map(|problem| problem.caused_by),
+            [None, Some(0), None]
+        );
+    }
+
+    #[test]
     fn a_lost_writer_and_a_stale_server_are_one_problem() {
         let (mut state, local) = cluster();
         state.document.text = SITE.into();

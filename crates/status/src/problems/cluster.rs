@@ -48,6 +48,28 @@ pub(crate) fn of_nodes(state: &ClusterState, local: &LocalView) -> Vec<Problem> 
             let fix = fix!("check that {} works as root; install nftables if it is missing", Inspect "nft list ruleset" on name);
             all.push(critical(Code::LeaseUnguarded, &name.0, why, fix));
         }
+        let mut refused = local
+            .peers
+            .iter()
+            .filter(|peer| peer.is_stale && !peer.has_contact);
+        if refused.any(|peer| peer.name == *name) {
+            let why =
+                "it is refused, because it runs from an old copy of its disk, such as a snapshot";
+            let fix = match state.service_address(&name.0) {
+                Some(_) => {
+                    fix!("run {}, which offers to treat it as reinstalled", Repair "quorate up")
+                }
+                None => {
+                    fix!("run {}, then {}, and join it again", Repair "quorate remove {name}", Repair "quorate leave --wipe" on name)
+                }
+            };
+            all.push(Problem::new(
+                Code::NodeOutdated,
+                Subject::Node(name.0.clone()),
+                why,
+                fix,
+            ));
+        }
         if node.presence == Presence::Lost {
             all.extend(lost(state, local, name, node));
         }

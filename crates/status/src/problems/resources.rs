@@ -5,9 +5,11 @@ use std::collections::BTreeSet;
 
 use quorate_core::api::admin::LocalView;
 use quorate_core::api::reason::Wait;
+use quorate_core::base::ids::NodeName;
 use quorate_core::base::ids::base;
 use quorate_core::state::ClusterState;
 use quorate_core::state::facts::{self, Quorum};
+use quorate_core::state::{Presence, devices};
 use quorate_problem::{Code, Fix, Problem, Subject, fix};
 
 use crate::picture::{Failure, ResourceLine};
@@ -68,7 +70,7 @@ pub(crate) fn add_resources(
     all.extend(
         devices
             .iter()
-            .filter_map(|line| failed_device(&line.id, failures)),
+            .filter_map(|line| failed_device(state, &line.id, failures)),
     );
     // A cluster that cannot decide has that problem already.
     if !services.is_empty() && local.has_quorum && state.broken.is_none() {
@@ -94,7 +96,9 @@ pub(crate) fn add_resources(
 }
 
 /// A fence device that has failed is not tried again for a quarter of an hour.
-fn failed_device(id: &str, failures: &[Failure]) -> Option<Problem> {
+///
+/// A device for one node is a problem of that node. It is no surprise while the node is away, since a BMC loses power with its host.
+fn failed_device(state: &ClusterState, id: &str, failures: &[Failure]) -> Option<Problem> {
     let own = failures
         .iter()
         .filter(|failure| is_instance(&failure.resource, id));
@@ -108,15 +112,26 @@ fn failed_device(id: &str, failures: &[Failure]) -> Option<Problem> {
         nodes_of(own)
     );
     let fix = fix!("test the device with {}, fix it, then run {}", Inspect "quorate fence check", Repair "quorate cleanup {id}");
-    Some(
-        Problem::new(
-            Code::FenceDeviceFailed,
-            Subject::Resource(id.to_owned()),
-            why,
-            fix,
+    let device = devices::of(state)
+        .into_iter()
+        .find(|device| device.id == id);
+    let is_target = |node: &&NodeName| device.as_ref().is_some_and(|device| device.can_fence(node));
+    let only_target = match Vec::from_iter(state.nodes.keys().filter(is_target))[..] {
+        [node] => Some(node),
+        _ => None,
+    };
+    let problem = Problem::new(
+        Code::FenceDeviceFailed,
+        Subject::Resource(id.to_owned()),
+        why,
+        fix,
+    );
+    Some(Problem {
+        node: only_target.map(ToString::to_string),
+        ..problem.critical_if(
+            only_target.is_none_or(|node| state.nodes[node].presence == Presence::Online),
         )
-        .critical_if(true),
-    )
+    })
 }
 
 /// Begins a resource's problem with the latest reason that its agent gave. `failures` are sorted by time.

@@ -1,13 +1,15 @@
 //! The services that users know: whether each is served, where, and how many failures it can still take.
 
 mod day;
+mod entrances;
+mod network;
 mod problems;
 pub(crate) mod replicas;
 mod reports;
 #[cfg(test)]
 mod tests;
 
-use quorate_core::api::service::{Fitness, Redundancy, ServiceReport};
+use quorate_core::api::service::{Fitness, HostReport, Redundancy, ServiceReport};
 use quorate_core::state::ClusterState;
 use quorate_core::state::services::as_clients;
 use quorate_galera::Phase;
@@ -15,6 +17,8 @@ use quorate_model::services::replicas::Replicas;
 use serde::Serialize;
 
 pub use self::day::Day;
+pub use self::entrances::is_entrance_open;
+pub use self::network::Network;
 pub(crate) use self::problems::{clock_offsets, problems};
 pub use self::replicas::{replicas, spare_copies, votes};
 pub use self::reports::{Reports, hosts_of};
@@ -49,6 +53,9 @@ pub struct ServiceLine {
     pub unknown_nodes: Vec<String>,
     /// The one host that gets the clients, if the others are replicas.
     pub writer: Option<String>,
+    /// The hosts at whose own addresses clients are served, if the site has entrances.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub entrances: Option<Vec<String>>,
     /// How many more hosts can fail. Absent unless it is served, and for the backups.
     pub spare_hosts: Option<usize>,
     /// Why it is not served, or a remark.
@@ -107,7 +114,25 @@ pub(crate) fn summary(all: &[ServiceLine]) -> String {
             .to_owned()
             + "\n"
     };
-    format!("Services\n{}\n", String::from_iter(rows.iter().map(line)))
+    // An entrance is listed if it serves everything that is served at all.
+    let mut served = all
+        .iter()
+        .filter(|line| line.state == Serving::Served)
+        .filter_map(|line| line.entrances.as_ref());
+    let entrances = served.next().map(|first| {
+        let hosts = first
+            .iter()
+            .filter(|host| served.clone().all(|others| others.contains(host)));
+        match Vec::from_iter(hosts.cloned()).join(", ").as_str() {
+            "" => "  Entrances: NONE\n".to_owned(),
+            hosts => format!("  Entrances: {hosts}\n"),
+        }
+    });
+    format!(
+        "Services\n{}{}\n",
+        String::from_iter(rows.iter().map(line)),
+        entrances.unwrap_or_default()
+    )
 }
 
 fn resource<'p>(picture: &'p Picture, id: &str) -> Option<&'p ResourceLine> {
@@ -165,7 +190,22 @@ fn line(
         || resource(picture, &service.resource).is_some_and(|it| it.is_disabled);
     // The probe commits nothing, so it cannot see all that stops commits.
     let obstacle = galera.and_then(|it| it.blocked.iter().find(|problem| problem.is_critical()));
+    let entrances = entrances::open(state, reports, service).map(|open| {
+        let working = open
+            .into_iter()
+            .filter(|entrance| entrance.failure.is_none());
+        Vec::from_iter(working.map(|entrance| entrance.host.to_owned()))
+    });
+    let has_address = reports
+        .all
+        .iter()
+        .any(|(_, received)| received.report.holds_address);
+    let is_shut = !has_address && entrances.as_ref().is_some_and(Vec::is_empty);
     let (serving, note) = match (findings.first(), obstacle) {
+        (_, None) if is_shut && findings.iter().any(|finding| finding.answers()) => (
+            Serving::NotServed,
+            "no entrance answers the other hosts".to_owned(),
+        ),
         (_, None) if findings.iter().any(|it| it.answers()) => (Serving::Served, String::new()),
         _ if is_stopped => (Serving::Stopped, String::new()),
         (None, _) => (Serving::Unknown, "no host has a current result".to_owned()),
@@ -189,6 +229,11 @@ fn line(
     };
     let spare = own_spare
         .min(common_spare(state, reports, picture))
+        .min(
+            entrances
+                .as_ref()
+                .map_or(usize::MAX, |hosts| hosts.len().saturating_sub(1)),
+        )
         .min(galera.map_or(usize::MAX, |it| galera_spare(it, reports)));
     ServiceLine {
         name: service.name.clone(),
@@ -200,6 +245,7 @@ fn line(
             .map(str::to_owned)
             .collect(),
         writer: galera.and_then(|it| it.writer.clone()),
+        entrances,
         spare_hosts: (serving == Serving::Served).then_some(spare),
         note,
         day: state
@@ -211,11 +257,10 @@ fn line(
 }
 
 fn galera_spare(galera: &Galera, reports: &Reports<'_>) -> usize {
-    let linked = galera.members.iter().filter(|it| {
-        reports
-            .from(&it.node)
-            .is_some_and(|it| it.fitness != Fitness::NoLink)
-    });
+    let linked = galera
+        .members
+        .iter()
+        .filter(|it| reports.from(&it.node).is_some_and(HostReport::is_reachable));
     let voting =
         linked.filter(|member| member.state.is_serving() || member.state == Phase::Arbitrating);
     let mut votes = Replicas::new(
@@ -276,6 +321,7 @@ fn backups(picture: &Picture) -> Option<ServiceLine> {
             .collect(),
         unknown_nodes: Vec::new(),
         writer: None,
+        entrances: None,
         spare_hosts: None,
         note,
         day: None,

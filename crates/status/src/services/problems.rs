@@ -35,7 +35,7 @@ pub(crate) fn problems(
     reports: &Reports<'_>,
     picture: &Picture,
 ) -> Vec<Problem> {
-    let mut all = Vec::new();
+    let mut all = reports.network().problems();
     for name in picture
         .nodes
         .iter()
@@ -44,8 +44,11 @@ pub(crate) fn problems(
     {
         if let Some(report) = reports.from(name) {
             all.extend(report.conditions.iter().map(|it| of_condition(name, it)));
-            if report.fitness == Fitness::Unreachable {
-                let why = "the other hosts got no answer at the virtual address while it was here, although this host did";
+            if report.fitness == Fitness::Unreachable
+                && report.is_reachable()
+                && !reports.network().is_to_blame(name)
+            {
+                let why = "clients were not served while it had the virtual address or the writer, so another host is tried";
                 let fix = fix!("check the firewall and the switch port of {name}");
                 all.push(of_node(Code::AddressUnreachable, name, why, fix));
             }
@@ -76,9 +79,47 @@ pub(crate) fn problems(
         ));
     }
     for service in super::known(state, picture) {
+        all.extend(of_entrances(state, reports, picture, service));
         all.extend(of_service(reports, picture, service));
     }
     all
+}
+
+/// While the service fails for everybody, its entrances are not to blame.
+fn of_entrances(
+    state: &ClusterState,
+    reports: &Reports<'_>,
+    picture: &Picture,
+    service: &ServiceReport,
+) -> Vec<Problem> {
+    let mut findings = reports
+        .about(&service.name)
+        .filter_map(|(.., own)| own.at_address.as_ref());
+    let open =
+        super::entrances::open(state, reports, service).filter(|_| findings.any(Finding::answers));
+    let is_unserved = picture
+        .services
+        .iter()
+        .any(|line| line.name == service.name && line.state == Serving::NotServed);
+    let problem = |entrance: super::entrances::Entrance<'_>| {
+        let (host, (finding, age_ms)) = (
+            entrance.host,
+            entrance.failure.filter(|(_, age_ms)| *age_ms >= LASTS_MS)?,
+        );
+        let why = format!(
+            "the entrance of {host} has not served the other hosts for {}: {}",
+            duration::brief(age_ms),
+            finding.error
+        );
+        let fix = fix!("check the firewalls of {host} and of its provider; {} lists the ports", Inspect "quorate up --plan");
+        let subject = Subject::Service(service.name.clone());
+        Some(
+            Problem::new(Code::EntranceNotServed, subject, why, fix)
+                .on(host)
+                .critical_if(is_unserved),
+        )
+    };
+    open.into_iter().flatten().filter_map(problem).collect()
 }
 
 fn of_service(reports: &Reports<'_>, picture: &Picture, service: &ServiceReport) -> Vec<Problem> {

@@ -63,6 +63,7 @@ pub fn replicas(state: &ClusterState, reports: &Reports<'_>) -> BTreeMap<String,
                 .as_ref()
                 .is_some_and(|it| !matches!(it.verdict, Verdict::Fails | Verdict::Starting));
             if works
+                && received.report.is_reachable()
                 && state
                     .holders_of(&service.resource)
                     .any(|it| it.0.0 == *host)

@@ -1,9 +1,7 @@
 //! The hosts' reports that count at one moment.
 
 use quorate_core::api::admin::LocalView;
-use quorate_core::api::service::{
-    ConditionKind, Finding, Fitness, HostReport, Redundancy, ServiceReport,
-};
+use quorate_core::api::service::{ConditionKind, Finding, HostReport, Redundancy, ServiceReport};
 use quorate_core::state::ClusterState;
 use quorate_core::state::services::{self, Received};
 
@@ -43,6 +41,15 @@ impl<'s> Reports<'s> {
             .map(|it| &it.1.report)
     }
 
+    /// The service network between these hosts.
+    pub fn network(&self) -> super::Network<'s> {
+        super::Network::new(
+            self.all
+                .iter()
+                .map(|(host, received)| (*host, &received.report)),
+        )
+    }
+
     /// What each host says about a service.
     pub fn about(
         &self,
@@ -55,9 +62,7 @@ impl<'s> Reports<'s> {
 
     /// The hosts whose instances answer, and can be reached.
     pub fn answering(&self, service: &str) -> Vec<&'s str> {
-        let linked = self
-            .about(service)
-            .filter(|it| it.1.report.fitness != Fitness::NoLink);
+        let linked = self.about(service).filter(|it| it.1.report.is_reachable());
         linked
             .filter(|it| it.2.instance.as_ref().is_some_and(Finding::answers))
             .map(|it| it.0)

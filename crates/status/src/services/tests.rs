@@ -162,3 +162,38 @@ fn a_wrong_clock_is_named_and_its_report_still_counts() {
     let state = reported(|host, report| report.sent_wall_ms += i64::from(host == "w") * 3_600_000);
     assert!(shown(&state, 0).ends_with("can lose 1 host\n\nnode w: clock-offset\n"));
 }
+
+#[test]
+fn an_entrance_counts_only_while_the_other_hosts_are_served_there() {
+    let site = |blocked: &[&str]| {
+        let mut state = reported(|host, report| {
+            let finding = |entrance: &str| {
+                failing(9000)
+                    .filter(|_| blocked.contains(&entrance) && entrance != host)
+                    .unwrap_or_default()
+            };
+            report.services.truncate(1);
+            report.services[0].at_entrances = Some(
+                ["n1", "n2"]
+                    .map(|entrance| (entrance.to_owned(), finding(entrance)))
+                    .into(),
+            );
+        });
+        let holder = quorate_core::state::Holder::default();
+        let holders = ["n1", "n2"].map(|host| (host.into(), holder.clone()));
+        state
+            .holders
+            .insert(quorate_model::ENTRANCE_RESOURCE.to_owned(), holders.into());
+        shown(&state, 0)
+    };
+    assert_eq!(
+        site(&[]),
+        "Services\n  database  served  n1, n2  can lose 1 host\n  Entrances: n1, n2\n\n"
+    );
+    let one = site(&["n2"]);
+    assert!(
+        one.contains("NO REDUNDANCY\n  Entrances: n1\n") && one.ends_with("entrance-not-served\n"),
+        "{one}"
+    );
+    assert!(site(&["n1", "n2"]).contains("NOT SERVED"));
+}

@@ -1,68 +1,28 @@
-//! Whether this host should leave the virtual address to another.
+//! Whether this host should leave the clients to another, and whether it has lost the virtual address.
 
-use quorate_core::api::service::{Finding, Fitness, HostReport};
+use quorate_core::api::service::{Fitness, HostReport};
 
 use super::Lasting;
-
-/// Longer than any probe's period and deadline together.
-const UNREACHED_MS: u64 = 15_000;
-/// For how long a host that could not be reached stays behind the others. The address does not return by itself afterwards.
-const BLAMED_MS: u64 = 90_000;
 
 #[derive(Debug, Default)]
 pub struct Candidacy {
     is_worse: Lasting,
     is_unfit: bool,
-    /// Another host has been answered since this one took the address.
-    was_reached: bool,
-    is_unreached: Lasting,
-    blamed_until_ms: u64,
-}
-
-fn at_address(report: &HostReport) -> impl Iterator<Item = &Finding> {
-    report
-        .services
-        .iter()
-        .filter_map(|it| it.at_address.as_ref())
 }
 
 impl Candidacy {
-    /// The host's fitness, after what the others get from it. That covers causes which it cannot see itself, such as a filter on its port.
-    /// One other host is not enough, because either of the two could be the one that is cut off.
-    pub fn fitness(&mut self, own: &HostReport, others: &[&HostReport], now_ms: u64) -> Fitness {
-        let outside = || others.iter().flat_map(|it| at_address(it));
-        self.was_reached =
-            own.holds_address && (self.was_reached || outside().any(Finding::answers));
-        let is_unreached = self.was_reached
-            && others
-                .iter()
-                .filter(|it| at_address(it).next().is_some())
-                .count()
-                >= 2
-            && outside().all(Finding::is_failure)
-            && at_address(own).any(Finding::answers);
-        if self
-            .is_unreached
-            .reaches(is_unreached, now_ms, UNREACHED_MS)
-        {
-            self.blamed_until_ms = now_ms + BLAMED_MS;
-        }
-        match now_ms < self.blamed_until_ms {
-            true => own.fitness.min(Fitness::Unreachable),
-            false => own.fitness,
-        }
-    }
-
     /// Whether another host has been better for long enough that a fault of all hosts would have shown there too.
     pub fn is_unfit(
         &mut self,
         own: Fitness,
+        has_withdrawn: bool,
         others: &[&HostReport],
         now_ms: u64,
         detection_ms: u64,
     ) -> bool {
         let least_ms = match own {
-            _ if self.is_unfit => 0,
+            // A withdrawal has waited already.
+            _ if self.is_unfit || has_withdrawn => 0,
             Fitness::NoLink => detection_ms,
             Fitness::NoWriter => detection_ms + 1000,
             // The probe has waited already.
@@ -76,26 +36,49 @@ impl Candidacy {
     }
 }
 
+/// A stop removes the address just before the cluster's state shows that.
+const GONE_MS: u64 = 500;
+
+/// Some agents put the address on no interface, so only one that was there can be gone.
+#[derive(Debug, Default)]
+pub struct Presence {
+    /// The start after which it was seen.
+    seen_after: Option<i64>,
+    is_missing: Lasting,
+}
+
+impl Presence {
+    /// True once for each loss.
+    pub fn is_gone(&mut self, started_wall_ms: Option<i64>, is_present: bool, now_ms: u64) -> bool {
+        if is_present {
+            self.seen_after = started_wall_ms;
+        }
+        let is_missing =
+            !is_present && started_wall_ms.is_some() && self.seen_after == started_wall_ms;
+        self.is_missing.reaches(is_missing, now_ms, GONE_MS) && self.seen_after.take().is_some()
+    }
+}
+
 #[cfg(test)]
 mod tests {
-    use quorate_core::api::service::{ServiceReport, Verdict};
-
     use super::*;
 
-    fn host(fitness: Fitness, verdict: Verdict) -> HostReport {
-        let at_address = Some(Finding {
-            verdict,
-            ..Finding::default()
-        });
-        HostReport {
-            fitness,
-            holds_address: true,
-            services: vec![ServiceReport {
-                at_address,
-                ..ServiceReport::default()
-            }],
-            ..HostReport::default()
-        }
+    #[test]
+    fn only_an_address_that_was_there_since_its_start_can_be_gone() {
+        let losses = |steps: &[(Option<i64>, bool)]| {
+            let mut presence = Presence::default();
+            let steps = (0..).step_by(500).zip(steps);
+            steps
+                .filter(|(now_ms, (started, is_present))| {
+                    presence.is_gone(*started, *is_present, *now_ms)
+                })
+                .count()
+        };
+        let (there, missing) = ((Some(1), true), (Some(1), false));
+        assert_eq!(losses(&[there, missing, missing, missing, missing]), 1);
+        assert_eq!(losses(&[missing, missing, missing]), 0);
+        assert_eq!(losses(&[there, missing, (None, false), (None, false)]), 0);
+        assert_eq!(losses(&[there, (Some(2), false), (Some(2), false)]), 0);
     }
 
     #[test]
@@ -106,7 +89,11 @@ mod tests {
             [0, 1].map(|it| {
                 candidacy.is_unfit(
                     own,
-                    &[&host(others[it], Verdict::Answers)],
+                    false,
+                    &[&HostReport {
+                        fitness: others[it],
+                        ..HostReport::default()
+                    }],
                     2000 * it as u64,
                     1000,
                 )
@@ -116,32 +103,5 @@ mod tests {
         assert_eq!(gives_up(NoWriter, [Fit, Fit]), [false, true]);
         assert_eq!(gives_up(NoWriter, [Fit, NoWriter]), [false, false]);
         assert_eq!(gives_up(NoLink, [NoProxy, NoProxy]), [false, false]);
-    }
-
-    #[test]
-    fn a_holder_is_blamed_if_two_hosts_stop_reaching_it() {
-        let (served, unserved) = (
-            host(Fitness::Fit, Verdict::Answers),
-            host(Fitness::Fit, Verdict::Fails),
-        );
-        let fitness = |own, before, others: &[&HostReport]| {
-            let mut candidacy = Candidacy::default();
-            candidacy.fitness(own, &[before], 0);
-            candidacy.fitness(own, others, 1);
-            candidacy.fitness(own, others, 1 + UNREACHED_MS)
-        };
-        assert_eq!(
-            fitness(&served, &served, &[&unserved, &unserved]),
-            Fitness::Unreachable
-        );
-        assert_eq!(fitness(&served, &served, &[&unserved]), Fitness::Fit);
-        assert_eq!(
-            fitness(&served, &unserved, &[&unserved, &unserved]),
-            Fitness::Fit
-        );
-        assert_eq!(
-            fitness(&unserved, &served, &[&unserved, &unserved]),
-            Fitness::Fit
-        );
     }
 }

@@ -69,9 +69,64 @@ pub fn after(before: Option<&Finding>, attempt: &Attempt) -> Finding {
     next
 }
 
+/// What a client gets that can use any of several entrances. Its latest gap is what theirs have in common.
+pub fn of_any<'a>(all: impl Iterator<Item = &'a Finding> + Clone) -> Option<Finding> {
+    let working = all.clone().filter(|finding| !finding.is_failure());
+    let Some(best) = working.min_by_key(|finding| (!finding.answers(), finding.since_wall_ms))
+    else {
+        return all
+            .max_by_key(|finding| finding.since_wall_ms)
+            .map(|last| Finding {
+                gap: None,
+                ..last.clone()
+            });
+    };
+    let gap = all
+        .clone()
+        .try_fold((i64::MIN, i64::MAX), |(from_ms, to_ms), finding| {
+            let open = finding
+                .is_failure()
+                .then_some((finding.since_wall_ms, i64::MAX));
+            let (own_from_ms, own_to_ms) = open.or(finding.gap)?;
+            Some((from_ms.max(own_from_ms), to_ms.min(own_to_ms)))
+        });
+    Some(Finding {
+        gap: gap.filter(|(from_ms, to_ms)| from_ms < to_ms),
+        ..best.clone()
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn clients_of_several_entrances_wait_only_while_all_fail() {
+        let back = |from_ms, to_ms| Finding {
+            since_wall_ms: to_ms,
+            gap: Some((from_ms, to_ms)),
+            ..Finding::default()
+        };
+        let failing = |since_wall_ms| Finding {
+            verdict: Verdict::Fails,
+            since_wall_ms,
+            ..Finding::default()
+        };
+        let of = |all: &[Finding]| {
+            of_any(all.iter()).map(|any| (any.answers(), any.since_wall_ms, any.gap))
+        };
+        assert_eq!(of(&[]), None);
+        assert_eq!(
+            of(&[failing(10), Finding::default()]),
+            Some((true, 0, None))
+        );
+        assert_eq!(of(&[failing(10), failing(12)]), Some((false, 12, None)));
+        assert_eq!(
+            of(&[failing(10), back(12, 20), back(11, 25)]),
+            Some((true, 20, Some((12, 20))))
+        );
+        assert_eq!(of(&[failing(30), back(12, 20)]), Some((true, 20, None)));
+    }
 
     #[test]
     fn a_slow_answer_is_noted_until_the_next_one() {

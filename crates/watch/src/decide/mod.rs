@@ -5,7 +5,11 @@ pub mod changes;
 pub mod conversion;
 pub mod divergence;
 pub mod finding;
+pub mod notices;
+pub mod path;
 pub mod restart;
+pub mod statements;
+pub mod withdrawal;
 
 /// For how long something has been true without a break.
 #[derive(Debug, Default)]

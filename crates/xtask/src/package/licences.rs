@@ -50,5 +50,10 @@ pub fn write() -> io::Result<()> {
             let _ = writeln!(all, "\n{}", text.trim_end());
         }
     }
+    let _ = writeln!(
+        all,
+        "\n==== uPlot v1.6.32: MIT\n\n{}",
+        fs::read_to_string("crates/console/src/web/assets/uplot/LICENSE")?
+    );
     fs::write(FILE, all)
 }

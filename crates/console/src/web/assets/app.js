@@ -1,7 +1,9 @@
 // The session, the live connection and the views.
 
 import { $, closeDialog, h, prose, request, time } from "./base.js";
+import { showDatabase } from "./database.js";
 import { showConfiguration, showRevision } from "./editor.js";
+import { refreshGraphs } from "./graphs.js";
 import { showHistory } from "./history.js";
 import { showOverview } from "./overview.js";
 import { refreshDetails, showDetails, showSite } from "./panels.js";
@@ -10,7 +12,7 @@ import { showFaults } from "./whatif.js";
 /** The server sends an event at least every 4 s. */
 const SILENCE_MAX_MS = 6000;
 const RETRY_MS = 1000;
-const VIEWS = ["overview", "site", "history", "faults", "configuration"];
+const VIEWS = ["database", "overview", "site", "history", "faults", "configuration"];
 
 const user = $("[name=user]", HTMLInputElement);
 const password = $("[name=password]", HTMLInputElement);
@@ -18,6 +20,8 @@ const password = $("[name=password]", HTMLInputElement);
 /** @type {EventSource | undefined} */
 let source;
 let timer = 0;
+/** The view without an address. It is known with the first event. */
+let home = "overview";
 let lastLive = 0;
 let lastHeard = Date.now();
 
@@ -49,6 +53,14 @@ function show({ overview, error }) {
   $("#cluster").textContent = overview.cluster;
   if (overview.has_quorum) showLiveness("live", `Live from ${overview.seen_from}`);
   else showLiveness("no-quorum", "No quorum", `${overview.seen_from} is not part of a majority, so the cluster may differ from what is shown.`);
+  const wanted = overview.database?.is_alone ? "database" : "overview";
+  $('nav [href="#database"]').hidden = !overview.database;
+  $('nav [href="#overview"]').textContent = wanted === "database" ? "Resources" : "Overview";
+  if (wanted !== home) {
+    home = wanted;
+    if (!location.hash) showView();
+  }
+  showDatabase(overview);
   showOverview(overview);
   showSite(overview);
   showHistory(overview);
@@ -120,7 +132,7 @@ function decoded(text) {
 function showView() {
   const [wanted, name] = location.hash.slice(1).split("/").map(decoded);
   const subject = !name ? undefined : wanted === "node" ? { node: name } : wanted === "resource" ? { resource: name } : undefined;
-  const current = VIEWS.includes(wanted) ? wanted : "overview";
+  const current = VIEWS.includes(wanted) ? wanted : home;
   for (const view of VIEWS) {
     $(`#view-${view}`).hidden = view !== current || subject !== undefined;
     $(`nav [href="#${view}"]`).ariaCurrent = view === current ? "page" : null;
@@ -129,6 +141,7 @@ function showView() {
   if ($("main").hidden) return;
   showDetails(subject);
   if (subject) scrollTo(0, 0);
+  if (current === "database") refreshGraphs();
   if (current === "faults") showFaults();
   if (current === "configuration") showConfiguration();
 }

@@ -110,7 +110,7 @@ function transitionCard({ done, total, steps }) {
 }
 
 /** @param {Attention} item */
-function attentionCard({ health, what, why, fix, consequences, offers }) {
+export function attentionCard({ health, what, why, fix, consequences, offers }) {
   const card = notice(health, what, why, fix && `Fix: ${fix}`, ...consequences.map((line) => `As a result, ${line.replace("\n  -> ", ". Fix: ")}`));
   if (offers.length) card.append(actions(offers));
   return card;

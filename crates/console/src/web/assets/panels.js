@@ -13,7 +13,7 @@ function value({ text, health, link: subject, is_code }) {
 }
 
 /** @param {Panel} panel */
-function panelCard({ title, summary, columns, rows, note, offers }) {
+export function panelCard({ title, summary, columns, rows, note, offers }) {
   const head = columns.length > 0 && h("thead", h("tr", columns.map((name) => h("th", name))));
   const body = h("tbody", rows.map((row) => h("tr", row.map((it) => h("td", value(it))))));
   return h(

@@ -31,7 +31,38 @@ interface Incident {
   ending: string;
 }
 
+interface Point { at_ms: number; queries_per_s: number; commit_us: number | null; connections: number; queue: number; disk_permille: number }
+interface Graphs { hour: Point[]; day: Point[] }
+interface Mark { at_ms: number; is_failure: boolean; text: string }
+interface Timeline { panel: Panel; spans: [number, number][]; bases: number[]; tested_ms: number | null }
+interface Database {
+  is_alone: boolean;
+  health: Health;
+  is_served: boolean;
+  headline: string;
+  detail: string;
+  day: string;
+  connect: Panel;
+  panels: Panel[];
+  backups: Timeline | null;
+  marks: Mark[];
+}
+
+/** The part of the chart library that the page uses. */
+declare class uPlot {
+  constructor(options: object, data: (number | null)[][], place: HTMLElement);
+  ctx: CanvasRenderingContext2D;
+  bbox: { left: number; top: number; height: number };
+  cursor: { idx?: number | null };
+  data: (number | null)[][];
+  valToPos(value: number, scale: string, isInCanvas: boolean): number;
+  setData(data: (number | null)[][]): void;
+  setSize(size: { width: number; height: number }): void;
+}
+
 interface Overview {
+  at_ms: number;
+  database: Database | null;
   cluster: string;
   seen_from: string;
   has_quorum: boolean;
@@ -49,6 +80,6 @@ interface Overview {
 
 interface Matrix {
   services: { service: string }[];
-  single: { faults: string[]; services: Outcome[] }[];
+  single: { faults: string[]; services: Outcome[]; clients?: { notice: string; text: string } }[];
   single_points_of_failure: { fault: string; lost: string[] }[];
 }

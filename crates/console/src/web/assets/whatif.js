@@ -5,6 +5,7 @@ import { $, call, h, notice, problem, seconds, time } from "./base.js";
 /** With more services than this, each fault lists only those that it affects. */
 const COLUMNS_MAX = 12;
 
+const key = $("#key");
 const simulate = $("#simulate", HTMLButtonElement);
 
 /** @param {Outcome} it */
@@ -25,6 +26,14 @@ function affected(services) {
   return details;
 }
 
+/** @param {Matrix["single"]} single */
+function forClients(single) {
+  const noticed = single.filter(({ clients }) => clients?.notice !== "nothing");
+  const rows = noticed.map(({ faults, clients }) => h("tr", h("th", faults[0]), h("td", h(clients?.notice === "not-served" ? "span.state.bad" : "span.state.warning", clients?.text))));
+  const table = h("table", h("thead", h("tr", h("th", "What if"), h("th", "A client of the database notices"))), h("tbody", rows));
+  return h("div.card.panel.clients", table, h("p.quiet", `The other ${single.length - noticed.length} faults cause no error. After the loss of a host, commits pause until it is noticed.`));
+}
+
 /** @param {Matrix} answer */
 function matrix({ services, single, single_points_of_failure: points }) {
   const isWide = services.length > COLUMNS_MAX;
@@ -34,11 +43,12 @@ function matrix({ services, single, single_points_of_failure: points }) {
     return h("tr", h("th", it.faults.join(", then ")), cells.map((cell) => h("td", cell)));
   });
   const table = h("table", h("thead", h("tr", ["What if", ...columns].map((name) => h("th", name)))), h("tbody", rows));
+  const resources = Object.assign(h("div.card.scroll", table), { tabIndex: 0 });
   return [
     points.length
       ? notice("bad", "Single points of failure", ...points.slice(0, 20).map(({ fault, lost }) => `${fault}: loses ${lost.join(", ")}`))
       : notice("good", "Every running service survives each single fault"),
-    Object.assign(h("div.card.scroll", table), { tabIndex: 0 }),
+    ...(single[0]?.clients ? [forClients(single), h("details", h("summary", "Each resource"), key, resources)] : [resources]),
     h("p.quiet", `Simulated from the state of ${time(Date.now())}. Nothing was done to the cluster.`),
   ];
 }

@@ -87,6 +87,10 @@ impl Engine {
         Vec::new()
     }
 
+    pub fn is_stale(&self, _: &NodeName) -> bool {
+        false
+    }
+
     pub fn last_entry(&self) -> (Term, LogIndex) {
         (Term(0), LogIndex(0))
     }

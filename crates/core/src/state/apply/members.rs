@@ -126,7 +126,10 @@ pub fn apply_members(
         crate::state::services::end(state);
     }
     if level < Level::FOURTH {
-        (state.nodes.values_mut()).for_each(NodeStatus::forget_database);
+        (state.nodes.values_mut()).for_each(NodeStatus::forget_fourth_level);
+        if let Some(history) = &mut state.services {
+            (history.notices, history.restorable) = (None, None);
+        }
     }
     if level < Level::REHEARSED {
         // What the lower level cannot say is dropped, on every node at the same entry.

@@ -29,7 +29,7 @@ fn forget_all_but(state: &mut ClusterState, node: &NodeName, kept: &BTreeSet<Str
         status.transient.clear();
         status.private.clear();
         status.retain_sections(SectionKey::is_durable);
-        status.forget_database();
+        status.forget_fourth_level();
         status.has_history = false;
         status.recent.clear();
         status.watchdog_ms = None;
@@ -191,7 +191,7 @@ pub(super) fn node_left(
     status.transient.clear();
     status.private.clear();
     status.retain_sections(SectionKey::is_durable);
-    status.forget_database();
+    status.forget_fourth_level();
     // A device that it was still starting ends with it, and is no reason to fence it.
     status
         .resources

@@ -32,13 +32,14 @@ fn case(setting: &'static str, scenario: Scenario, text: &str) -> Case {
 
 /// The runner of fence agents applies these, and the tests of `quorate-agents` verify them.
 /// `quorate reboot` applies `health-url`, and `e2e/tests/clients.rs` verifies it. `quorate/tests/site/slow/todays_systems.rs` verifies `service-addresses`.
-/// `cluster/leases.rs` verifies `lease-address` and `watchdog-fallback`.
+/// `cluster/leases.rs` verifies `lease-address`, `lease-listeners` and `watchdog-fallback`.
 pub fn is_verified_elsewhere(name: &str) -> bool {
     name.starts_with("pcmk_monitor_")
         || [
             "health-url",
             "service-addresses",
             "lease-address",
+            "lease-listeners",
             "watchdog-fallback",
         ]
         .contains(&name)

@@ -49,10 +49,19 @@ impl<'a> GaleraScenario<'a> {
         let judge = Judge::start(lab, program)?;
         // Keystone and the brokers leave no processor time for these.
         if !judge.histories().contains_key("tokens") {
-            judge.measure(SESSION, galera::target(lab), Workload::SESSION);
+            let session = if lab.zones().is_empty() {
+                Workload::SESSION
+            } else {
+                Workload::DISTANT
+            };
+            judge.measure(SESSION, galera::target(lab), session);
             judge.measure(bank::NAME, galera::target(lab), bank::WORKLOAD);
         }
-        Self::start(cluster, judge, Some(Observers::start(lab)?))
+        Self::start(
+            cluster,
+            judge,
+            Some(Observers::start(lab, &cluster.servers())?),
+        )
     }
 
     fn start(
@@ -110,6 +119,16 @@ impl Scenario for GaleraScenario<'_> {
 
     fn judge(&self) -> &Judge<'_> {
         &self.judge
+    }
+
+    /// Without a virtual address, that is the writer.
+    fn is_active(&self, server: &Host) -> bool {
+        match self.workstation().map(crate::Workstation::way_in) {
+            Ok(way) if way.is_balancer => server
+                .path("/run/resource-agents/quorate-galera-writer.started")
+                .is_ok_and(|file| file.exists()),
+            _ => server.has_address(quorate_lab::VIRTUAL_ADDRESS),
+        }
     }
 
     fn pace(&self) -> Pace {
@@ -175,6 +194,17 @@ impl Scenario for GaleraScenario<'_> {
                     self.pace().gap_max,
                 );
             }
+        }
+        if let Some(listed) = self.judge.histories().get(crate::judge::LISTED) {
+            let outage_s = listed
+                .longest_outage(round.mark.mono)
+                .length()
+                .as_secs_f64();
+            round
+                .result
+                .figures
+                .insert("listed_outage_s".to_owned(), outage_s.into());
+            round.result.remark = Some(format!("with a list of hosts: outage {outage_s:.2} s"));
         }
         let uuids = Vec::from_iter(
             servers

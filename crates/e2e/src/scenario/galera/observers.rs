@@ -56,31 +56,38 @@ async fn is_writable(server: &Host, kept: &mut Option<Conn>) -> bool {
     tokio::time::timeout(PROBE_MAX, ask).await == Ok(Some(true))
 }
 
-async fn count_writers([first, second]: &[Host; 2], shared: &Weak<Writers>) {
-    let (mut to_first, mut to_second) = (None, None);
+async fn count_writers(servers: &[Host], shared: &Weak<Writers>) {
+    let mut connections = Vec::from_iter(servers.iter().map(|_| None));
     while let Some(writers) = shared.upgrade() {
-        // The first one is asked before and after, so that a switchover between two questions is no overlap.
-        if is_writable(first, &mut to_first).await
-            && is_writable(second, &mut to_second).await
-            && is_writable(first, &mut to_first).await
+        let mut writable = Vec::new();
+        for (index, server) in servers.iter().enumerate() {
+            writable.extend(
+                is_writable(server, &mut connections[index])
+                    .await
+                    .then_some(index),
+            );
+        }
+        // The first one is asked again, so that a switchover between two questions is no overlap.
+        if let [first, _, ..] = writable[..]
+            && is_writable(&servers[first], &mut connections[first]).await
         {
             writers.overlaps.fetch_add(1, Ordering::Relaxed);
         }
         writers
             .has_logged_in
-            .fetch_or(to_first.is_some(), Ordering::Relaxed);
+            .fetch_or(connections[0].is_some(), Ordering::Relaxed);
         tokio::time::sleep(PERIOD).await;
     }
 }
 
 impl Observers {
-    pub fn start(lab: &Lab) -> Result<Self, LabError> {
-        let (writers, servers) = (
+    pub fn start(lab: &Lab, servers: &[&Host]) -> Result<Self, LabError> {
+        let (writers, counted) = (
             Arc::default(),
-            [0, 1].map(|index| lab.hosts()[index].clone()),
+            Vec::from_iter(servers.iter().copied().cloned()),
         );
         let shared = Arc::downgrade(&writers);
-        std::thread::spawn(move || runtime().block_on(count_writers(&servers, &shared)));
+        std::thread::spawn(move || runtime().block_on(count_writers(&counted, &shared)));
         let mut capture = Command::new("nsenter")
             .arg(format!("--net={}", lab.namespace_file().display()))
             .args([PYTHON, "-c", include_str!("../../../assets/capture.py")])
@@ -92,7 +99,12 @@ impl Observers {
             .lines()
             .map_while(Result::ok);
         // The first line names the present holder.
-        lines.next();
+        if servers
+            .iter()
+            .any(|server| server.has_address(VIRTUAL_ADDRESS))
+        {
+            lines.next();
+        }
         let (sender, answers) = channel();
         std::thread::spawn(move || lines.try_for_each(|line| sender.send(line)));
         Ok(Self {
@@ -114,7 +126,7 @@ impl Observers {
         let problems = [
             (!is_working).then(|| "an observer does not work".to_owned()),
             (overlaps > 0 && !may_overlap)
-                .then(|| format!("both servers were writable in {overlaps} samples")),
+                .then(|| format!("two servers were writable in {overlaps} samples")),
             (changes.iter().any(|line| line.split(' ').count() > 2))
                 .then(|| format!("two hosts answered for the address: {changes:?}")),
             (must_stay && !changes.is_empty())

@@ -8,7 +8,7 @@ use super::GaleraScenario;
 use crate::case::SiteKind;
 use crate::cluster::Quorate;
 use crate::driver::{Context, Done, Plan, Scenario, lab_options};
-use crate::galera::{CONTROLLERS, Services, Setup, Site, TIEBREAKER, stock};
+use crate::galera::{CONTROLLERS, Services, Setup, Site, TIEBREAKER, rented, stock};
 use crate::packages;
 use crate::wait::failure;
 
@@ -21,9 +21,13 @@ pub(crate) struct GaleraPlan {
 impl GaleraPlan {
     fn services(&self) -> Services {
         match self.site {
-            SiteKind::Keystone => Services::Keystone,
+            SiteKind::Keystone | SiteKind::RentedKeystone => Services::Keystone,
             _ => Services::Database,
         }
+    }
+
+    fn is_rented(&self) -> bool {
+        matches!(self.site, SiteKind::Rented | SiteKind::RentedKeystone)
     }
 }
 
@@ -34,13 +38,16 @@ impl Plan for GaleraPlan {
 
     fn packages(&self) -> Vec<&'static str> {
         match self.setup {
-            Setup::Site => [packages::LAB, packages::SITE, &["python3"]].concat(),
+            Setup::Site => [packages::LAB, packages::SITE, &["python3", "haproxy"]].concat(),
             Setup::Stock(_) => [packages::LAB, packages::MYSQL, packages::GALERA].concat(),
         }
     }
 
     fn lab(&self, name: &str, program: &Path) -> LabOptions {
         match self.setup {
+            Setup::Site if self.is_rented() => {
+                rented::hosts(name, self.services(), rented::DELAY_MS)
+            }
             Setup::Site => Site::hosts(name),
             Setup::Stock(_) => {
                 lab_options(name, &[CONTROLLERS[0], CONTROLLERS[1], TIEBREAKER], program)
@@ -55,6 +62,9 @@ impl Plan for GaleraPlan {
         detection_ms: u64,
     ) -> Result<Lab, LabError> {
         match self.setup {
+            Setup::Site if self.is_rented() => {
+                rented::restore(options, program, self.services(), detection_ms)
+            }
             Setup::Site => Site::restore(options, program, self.services(), detection_ms),
             Setup::Stock(_) => Lab::up(options),
         }
@@ -87,7 +97,13 @@ impl Plan for GaleraPlan {
                 return Err(failure("`up` has left a fence device"));
             }
         }
-        let cluster = Quorate::attach(lab, &CONTROLLERS)?;
+        let _balancer = rented::Balancer::start(&site.workstation)?;
+        let servers = if self.is_rented() {
+            rented::servers(self.services())
+        } else {
+            CONTROLLERS.into()
+        };
+        let cluster = Quorate::attach(lab, &servers)?;
         then(&mut GaleraScenario::on_site(
             lab,
             &cluster,

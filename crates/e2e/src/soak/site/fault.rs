@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use quorate_lab::{BmcMode, Lab, LabError, Link};
+use quorate_lab::{BmcMode, Host, Lab, LabError, Link};
 use serde::{Deserialize, Serialize};
 
 use crate::dice::Dice;
@@ -10,10 +10,15 @@ use crate::wait::failure;
 use crate::{Fault, soak_script};
 
 /// What a host has, and the faults of that. Most names are functions of `soak.sh`.
-const KINDS: [(&str, &[&str]); 6] = [
+const KINDS: [(&str, &[&str]); 8] = [
     ("processes", &["kill", "hang", "starve"]),
-    ("links", &["cut", "deaf", "mute", "lossy"]),
-    ("directories", &["fill", "read-only", "empty"]),
+    (
+        "links",
+        &["cut", "deaf", "mute", "lossy", "drop-large", "delay"],
+    ),
+    ("host", &["firewall"]),
+    ("database", &["damage-page", "delete-logs"]),
+    ("directories", &["fill", "read-only", "empty", "use-inodes"]),
     ("bmc", &["power-off", "freeze", "boot-late"]),
     ("files", &["edit", "delete"]),
     ("units", &["stop"]),
@@ -54,9 +59,14 @@ impl Drawn {
                 .iter()
                 .flat_map(|(kind, ways)| ways.iter().map(move |how| (*kind, *how))),
         );
-        let (host, (kind, how)) = (dice.pick(lab.hosts()), *dice.pick(&all));
+        let (kind, how) = *dice.pick(&all);
+        let can_have = |host: &&Host| kind != "database" || host.process("mariadbd").is_some();
+        let host = *dice.pick(&Vec::from_iter(lab.hosts().iter().filter(can_have)));
         let seconds = *dice.pick(&[3, 12, 25]);
         let faults = match kind {
+            "host" | "database" => vec![how.to_owned()],
+            // Half of these faults are on the link that clients use.
+            "links" if dice.below(2) == 0 => vec![format!("{how} service")],
             "links" => vec![format!("{how} {}", dice.pick(&Link::ALL).name())],
             "bmc" => vec![
                 format!("bmc {}", dice.pick(&BmcMode::ALL).name()),

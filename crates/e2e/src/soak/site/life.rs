@@ -8,12 +8,13 @@ use quorate_lab::{Lab, LabError};
 
 use super::action::{Action, Operator};
 use super::report::{Played, Report};
-use super::{Event, advice};
+use super::{Event, advice, told};
+use crate::inbox::Inbox;
 use crate::wait::{describe, failure};
 use crate::{Judge, Workstation, soak_script};
 
 /// After a single fault, all clients must be served within this time, without an operator.
-const SERVED_WITHIN: Duration = Duration::from_secs(90);
+const SERVED_WITHIN: Duration = Duration::from_secs(30);
 
 /// Returns the violations.
 fn play(event: &Event, operator: Operator<'_>, judge: &Judge<'_>) -> Vec<String> {
@@ -30,7 +31,9 @@ fn play(event: &Event, operator: Operator<'_>, judge: &Judge<'_>) -> Vec<String>
             let lasts = Duration::from_secs(fault.seconds);
             std::thread::sleep(lasts);
             if action.is_none() {
-                results.push(judge.wait_served(SERVED_WITHIN.saturating_sub(lasts)));
+                results.push(
+                    judge.wait_served(SERVED_WITHIN.saturating_sub(lasts).max(SERVED_WITHIN / 6)),
+                );
             }
             results.push(fault.repair(lab));
         }
@@ -85,6 +88,26 @@ fn conclude(operator: Operator<'_>) -> Result<(), LabError> {
     }
 }
 
+/// Waits for the last message.
+fn check_messages(problems: &told::Problems, inbox: &Inbox) -> Vec<String> {
+    let _ = crate::wait::until(
+        "each problem's end is told",
+        Duration::from_secs(300),
+        1000,
+        || Ok(inbox.has_only_pairs()),
+    );
+    let (long, messages) = (problems.long(), inbox.messages("webhook"));
+    eprintln!(
+        "       {} problems have lasted a minute; the owner has got {} messages",
+        long.len(),
+        messages.len()
+    );
+    messages
+        .iter()
+        .for_each(|message| eprintln!("       {:.0} {}", message.at_s, message.body["subject"]));
+    told::violations(&long, &messages)
+}
+
 fn sizes(lab: &Lab) -> BTreeMap<String, u64> {
     let mut all = BTreeMap::new();
     for host in lab.hosts() {
@@ -113,6 +136,7 @@ pub fn live(
             .share_access(it)
             .and_then(|()| it.shell("sync -f /root").map(drop))
     })?;
+    let (inbox, problems) = (Inbox::open(workstation)?, told::Problems::follow(lab));
     let (operator, judge, mut events) = (
         Operator { lab, workstation },
         Judge::start(lab, program)?.with_calls()?,
@@ -126,7 +150,15 @@ pub fn live(
             .map_or("the final restore and `up`".to_owned(), Event::to_string);
         eprintln!("{:>4} {name}", report.events.len() + 1);
         let violations = event.as_ref().map_or_else(
-            || Vec::from_iter(conclude(operator).err().map(describe)),
+            || {
+                Vec::from_iter(
+                    conclude(operator)
+                        .err()
+                        .map(describe)
+                        .into_iter()
+                        .chain(check_messages(&problems, &inbox)),
+                )
+            },
             |it| play(it, operator, &judge),
         );
         violations

@@ -5,6 +5,7 @@ mod advice;
 mod fault;
 mod life;
 mod report;
+mod told;
 
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -46,13 +47,18 @@ impl Event {
         let action = (share >= 60)
             .then(|| Action::draw(dice, operator))
             .transpose()?;
-        Ok(Self {
+        let mut event = Self {
             delay_ms: action.as_ref().map_or(0, |_| dice.below(6000) as u64),
             action,
             fault: (share < 75)
                 .then(|| Drawn::draw(dice, operator.lab))
                 .transpose()?,
-        })
+        };
+        // Some faults last long enough for the owner to be told.
+        if let (None, Some(fault), 0) = (&event.action, &mut event.fault, dice.below(5)) {
+            fault.seconds += 70;
+        }
+        Ok(event)
     }
 }
 

@@ -49,7 +49,7 @@ pub fn run(config: &Path, context: &Context) -> Result {
     let (cluster, node) = (cluster_of(&roster, &state, &local), &local.name);
     if !cluster.has_quorum
         || !switchover::server(&cluster, node)?.is_serving()
-        || !switchover::server(&cluster, node)?.health.is_readable()
+        || !switchover::server(&cluster, node)?.health.is_sound()
         || cluster.servers.iter().any(|it| !it.is_managed)
     {
         return Err(refused(format!(

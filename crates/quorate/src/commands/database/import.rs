@@ -81,7 +81,7 @@ fn usage(reason: &str, help: &str) -> Error {
 }
 
 /// Without a byte order mark and the last line break.
-fn read_small(path: &Path) -> Result<String> {
+pub(super) fn read_small(path: &Path) -> Result<String> {
     let mut text = String::new();
     std::fs::File::open(path)
         .and_then(|it| it.take(SMALL_FILE_BYTES).read_to_string(&mut text))
@@ -121,7 +121,7 @@ fn read_hashes(path: &Path) -> Result<BTreeMap<String, String>> {
         .collect())
 }
 
-fn parse_server(text: &str) -> Option<(&str, &str, u16)> {
+pub(super) fn parse_server(text: &str) -> Option<(&str, &str, u16)> {
     let (user, address) = text
         .rsplit_once('@')
         .filter(|it| !it.0.is_empty() && !it.0.contains(':'))?;
@@ -214,7 +214,7 @@ pub(super) fn writer(config: &Path) -> Result<Target> {
 }
 
 /// Runs a step that undoes its work after a signal. A second signal, or one outside such a step, ends the process.
-fn interruptible<T>(
+pub(super) fn interruptible<T>(
     stage: &str,
     step: impl FnOnce(quorate_backup::Progress<'_>) -> quorate_backup::Result<T>,
 ) -> Result<T> {

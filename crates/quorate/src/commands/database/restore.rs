@@ -44,7 +44,7 @@ pub struct Args {
     source: Source,
 }
 
-fn parse_target(text: &str) -> std::result::Result<Target, String> {
+pub(super) fn parse_target(text: &str) -> std::result::Result<Target, String> {
     Target::parse(text, &clock::zone())
 }
 

@@ -241,3 +241,30 @@ fn the_examples_for_a_site_work() {
     }
     judge.approve(lab.name());
 }
+
+#[test]
+fn the_examples_for_a_database_work() {
+    use quorate_e2e::galera::{Services, Site};
+    let lab = match Site::restore(
+        &Site::hosts("test-database-examples"),
+        PROGRAM.as_ref(),
+        Services::Database,
+        1000,
+    ) {
+        Err(error) if error.is_about_the_machine() => return eprintln!("SKIPPED: {error}"),
+        other => other.unwrap(),
+    };
+    let (workstation, judge) = (
+        Workstation::open(&lab, PROGRAM.as_ref()).unwrap(),
+        super::judge(&lab),
+    );
+    let _inbox = quorate_e2e::inbox::Inbox::open(&workstation).unwrap();
+    let recorder = Recorder {
+        lab: &lab,
+        workstation: Some(&workstation),
+    };
+    for page in ["notifications", "database-work"] {
+        recorder.record(page);
+    }
+    judge.approve(lab.name());
+}

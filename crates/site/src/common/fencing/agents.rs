@@ -70,6 +70,8 @@ pub struct Preset {
     parameters: &'static str,
     /// The value of `plug` for a host, with `{node}` for its name. Without one, each host has a BMC.
     plug: Option<&'static str>,
+    /// Longer than the pauses with which the platform moves or maintains a machine.
+    pub detection_ms: u64,
 }
 
 const BMC: Preset = Preset {
@@ -80,11 +82,13 @@ const BMC: Preset = Preset {
     user: "admin",
     parameters: "lanplus = true",
     plug: None,
+    detection_ms: 1000,
 };
 
 const CLOUD: Preset = Preset {
     password: None,
     plug: Some("{node}"),
+    detection_ms: 6000,
     ..BMC
 };
 
@@ -113,6 +117,7 @@ pub static PRESETS: [Preset; 10] = [
         user: "root@pam",
         parameters: "ip = \"<proxmox-address>\", vmtype = \"qemu\", pve_node_auto = true",
         plug: Some("<vm-id-of-{node}>"),
+        ..CLOUD
     },
     Preset {
         name: "vmware",
@@ -137,6 +142,7 @@ pub static PRESETS: [Preset; 10] = [
         comment: "`plug` is the name of a host's virtual machine. Their managed identities must be allowed to read, power off and start them.",
         parameters: "msi = true, resourceGroup = \"<resource-group>\", subscriptionId = \"<subscription-id>\", power_timeout = 240, \
                      pcmk_off_timeout = \"300s\", pcmk_reboot_timeout = \"900s\"",
+        detection_ms: 12_000,
         ..CLOUD
     },
     Preset {
@@ -151,6 +157,7 @@ pub static PRESETS: [Preset; 10] = [
         agent: "fence_sbd",
         comment: "Set up SBD on every host first, as the guide to fencing through shared disks describes.",
         parameters: "devices = \"<sbd-device>\", pcmk_reboot_timeout = \"120s\"",
+        detection_ms: BMC.detection_ms,
         ..CLOUD
     },
     Preset {
@@ -158,6 +165,7 @@ pub static PRESETS: [Preset; 10] = [
         agent: "",
         comment: "There are no fence devices. The services fail over on a lease, and nothing resets a hung host.",
         parameters: "",
+        detection_ms: BMC.detection_ms,
         ..CLOUD
     },
 ];

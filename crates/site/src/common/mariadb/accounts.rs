@@ -37,9 +37,11 @@ pub fn create_check_account() -> String {
 
 const INVENTORY: &str = "SELECT 'database', schema_name, '' FROM information_schema.schemata;
 SELECT 'account', CONCAT(QUOTE(User), '@', QUOTE(Host)), Priv FROM mysql.global_priv;
-SELECT IF(Alter_priv = 'Y', 'owner', IF(Insert_priv = 'Y', 'read-write', 'read-only')), CONCAT(User, '@', Host), Db FROM mysql.db WHERE Select_priv = 'Y';
+SELECT IF(Alter_priv = 'Y', 'owner', IF(Insert_priv = 'Y', 'read-write', IF(Event_priv = 'Y', 'dump', 'read-only'))), CONCAT(User, '@', Host), Db FROM mysql.db WHERE Select_priv = 'Y';
 SELECT 'table', table_schema, table_name FROM information_schema.tables WHERE table_schema = 'quorate_probe';
-SELECT 'probe', CONCAT(QUOTE(User), '@', QUOTE(Host)), Db FROM mysql.tables_priv WHERE Table_name = 'probe';";
+SELECT 'monitoring', grantee, '' FROM information_schema.user_privileges WHERE privilege_type = 'PROCESS';
+    SELECT 'routines', CONCAT(QUOTE(User), '@', QUOTE(Host)), '' FROM mysql.tables_priv WHERE Db = 'mysql' AND Table_name = 'proc';
+    SELECT 'probe', CONCAT(QUOTE(User), '@', QUOTE(Host)), Db FROM mysql.tables_priv WHERE Table_name = 'probe';";
 
 fn inventory(run: &Run<'_>, lead: &str) -> Result<String> {
     let mut text = sql(run, lead, INVENTORY)?;
@@ -182,16 +184,50 @@ fn statements(run: &Run<'_>, inventory: &str, passwords: Passwords) -> Vec<(Stri
                 format!("ALTER USER {account} ACCOUNT UNLOCK"),
             ));
         }
+        for (users, row, grants) in [
+            (
+                &run.site.accounts.monitoring,
+                "monitoring",
+                &[
+                    "SELECT ON performance_schema.*",
+                    "PROCESS, BINLOG MONITOR, SLAVE MONITOR ON *.*",
+                ][..],
+            ),
+            (
+                &run.site.accounts.dump,
+                "routines",
+                &["SELECT ON mysql.proc"],
+            ),
+        ] {
+            if users.iter().any(|user| user == service) && !(exists && has([row, &account, ""])) {
+                let statements = Vec::from_iter(
+                    grants
+                        .iter()
+                        .map(|grant| format!("GRANT {grant} TO {account}")),
+                );
+                missing.push((
+                    format!("give {service} access for {row}"),
+                    statements.join("; "),
+                ));
+            }
+        }
         for database in databases.iter().filter(|it| !has(["closed", it, ""])) {
             // In a grant, `_` is a wildcard. The client's batch output doubles the backslash.
             let pattern = database.replace('_', r"\_");
             let place = [format!("{service}@{source}"), pattern.replace('\\', r"\\")];
-            let held = [Access::ReadOnly, Access::ReadWrite, Access::Owner]
-                .into_iter()
-                .find(|it| exists && has([it.name(), &place[0], &place[1]]));
+            let held = [
+                Access::ReadOnly,
+                Access::Dump,
+                Access::ReadWrite,
+                Access::Owner,
+            ]
+            .into_iter()
+            .find(|it| exists && has([it.name(), &place[0], &place[1]]));
             let wanted = declared[service].get(database).copied();
             // What an administrator has granted to a service's own account stays.
-            if held > wanted && !run.site.services.contains_key(*service) {
+            if (held > wanted || held == Some(Access::Dump) && held != wanted)
+                && !run.site.services.contains_key(*service)
+            {
                 missing.push((
                     format!("reduce {service}'s access to {database}"),
                     format!("REVOKE ALL PRIVILEGES ON `{pattern}`.* FROM {account}"),
@@ -244,18 +280,27 @@ fn statements(run: &Run<'_>, inventory: &str, passwords: Passwords) -> Vec<(Stri
     missing
 }
 
-/// The hosts of each service's accounts. Behind HAProxy, every client has a controller's address, and HAProxy checks the real one.
-fn sources(site: &Site) -> Vec<String> {
+/// The hosts of each service's accounts. Without a PROXY header, every client has a controller's address, and HAProxy checks the real one.
+pub fn sources(site: &Site) -> Vec<String> {
     let addresses =
         |hosts: Vec<&str>| Vec::from_iter(hosts.iter().map(|it| site.address_of(it).to_string()));
     match (
         site.security.as_ref().map(|it| &it.client_networks),
         site.kind(),
     ) {
-        (Some(_), Kind::Galera) => addresses(site.controllers()),
+        (Some(_), Kind::Galera) if !site.shows_clients() => addresses(site.controllers()),
+        // The more exact accounts stay, because they are the definers of triggers and views.
+        (Some(None), Kind::Galera) => {
+            [addresses(site.controllers()), vec!["%".to_owned()]].concat()
+        }
         (Some(Some(networks)), _) => {
             let mut all = addresses(site.all_hosts());
-            all.push(site.virtual_address().to_string());
+            all.extend(site.address.map(|address| address.to_string()));
+            // A service that connects to its own host's HAProxy.
+            all.extend(
+                (site.entrances.is_some() && site.is_control_plane())
+                    .then(|| "127.0.0.1".to_owned()),
+            );
             all.extend(BTreeSet::from_iter(
                 networks.iter().map(|it| it.with_mask()),
             ));
@@ -292,7 +337,8 @@ mod tests {
 
     #[test]
     fn the_account_for_all_addresses_is_locked_once_the_controllers_have_their_own() {
-        let (inputs, hosts) = (inputs(&example()), Scripted::default());
+        let text = example().replace("defaults = \"1.2\"", "defaults = \"1.1\"");
+        let (inputs, hosts) = (inputs(&text), Scripted::default());
         let old = hash("old");
         let inventory = format!("account\t'nova'@'%'\t{{\"authentication_string\":\"{old}\"}}\n");
         let sql = |passwords| {

@@ -2,6 +2,7 @@
 
 pub mod access;
 pub mod accounts;
+pub mod reachable;
 pub mod time_zones;
 
 use std::collections::BTreeMap;
@@ -115,6 +116,17 @@ pub fn watched(site: &Site, resource: &str, users: Vec<(String, bool)>) -> probe
         socket: installation(site).socket.to_owned(),
         users,
         keeps_servers_equal: site.is_like_one_server(),
+        addresses: site.client_addresses(PORT),
+        read_addresses: site
+            .galera
+            .read_port
+            .map_or_else(Vec::new, |port| site.client_addresses(port.get())),
+        proxies: site
+            .controllers()
+            .iter()
+            .filter(|_| site.may_have_shortcut() || site.entrances.is_some())
+            .map(|host| site.address_of(host))
+            .collect(),
     }
 }
 
@@ -178,18 +190,13 @@ pub fn certificate(site: &Site) -> Certificate {
 
 /// The probes of the database. `own` is where this host's server listens, if it has one.
 pub fn probed(site: &Site, resource: &str, own: Option<std::net::IpAddr>) -> probes::Service {
-    probes::Service {
+    let service = probes::Service {
         name: probes::DATABASE.to_owned(),
         resource: resource.to_owned(),
         instance: own.map(|it| watch::secured(site, it, PORT, probes::Request::SqlRead)),
-        at_address: Some(watch::secured(
-            site,
-            site.virtual_address(),
-            PORT,
-            probes::Request::SqlWrite,
-        )),
         ..probes::Service::default()
-    }
+    };
+    watch::as_clients(site, PORT, |_| probes::Request::SqlWrite, service)
 }
 
 /// The name of the secret with a service's password.
@@ -220,6 +227,34 @@ pub fn validate(site: &Site, source: &Source<'_>) -> Result<()> {
             &format!("`{key}` cannot be changed: the cluster depends on its value"),
             "remove the line",
         )?;
+    }
+    let mut seen = Vec::from_iter(
+        site.services
+            .iter()
+            .flat_map(|(name, service)| {
+                service
+                    .read_write
+                    .iter()
+                    .chain(&service.read_only)
+                    .chain([name])
+            })
+            .map(String::as_str)
+            .chain(INTERNAL_ACCOUNTS),
+    );
+    for (key, users) in [
+        ("monitoring", &site.accounts.monitoring),
+        ("dump", &site.accounts.dump),
+    ] {
+        for user in users {
+            source.check_name(&["accounts", key], user, "_")?;
+            source.require(
+                !seen.contains(&user.as_str()),
+                &["accounts", key],
+                &format!("`{user}` is already another account"),
+                "choose another name",
+            )?;
+            seen.push(user);
+        }
     }
     let mut taken = vec![
         "mysql",

@@ -50,6 +50,6 @@ pub const SERVER_OPTIONS: [ServerOption; 5] = [
 
 /// What `up` tells the operator of a Galera site whose file lacks the key.
 pub const ADVICE: &str = "the site keeps the database settings of version 1.1: a schema change can hang a server, \
-    a long transaction stops all writes, MyISAM tables are not replicated, ids are not consecutive, and named time zones are unknown; \
+    a long transaction stops all writes, MyISAM tables are not replicated, ids are not consecutive, named time zones are unknown, and the server sees HAProxy's address for every client; \
     to change that, add the line defaults = \"1.2\" above [hosts] in the site file, which restarts one server at a time; \
     defaults = \"1.1\" keeps the settings without this warning";

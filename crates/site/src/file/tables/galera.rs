@@ -10,4 +10,7 @@ pub struct Settings {
     pub(crate) read_port: Option<std::num::NonZeroU16>,
     pub(crate) commit_timeout_s: Option<u32>,
     pub(crate) flow_control_timeout_s: Option<u32>,
+    pub(crate) scan_mib_per_s: Option<u32>,
+    /// With `false`, all connections go through HAProxy.
+    pub(crate) shortcut: Option<bool>,
 }

@@ -1,10 +1,13 @@
 //! The tables of the site file as plain data. Each service checks and interprets its own.
 
+pub mod accounts;
 pub mod address;
 pub mod backup;
 pub mod defaults;
+pub mod entrances;
 pub mod fencing;
 pub mod galera;
+pub mod notify;
 pub mod rabbitmq;
 pub mod security;
 pub mod service;

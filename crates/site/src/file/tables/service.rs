@@ -67,6 +67,8 @@ pub struct Api {
     /// Its port at the virtual address.
     pub port: NonZeroU16,
     pub(crate) own_port: Option<NonZeroU16>,
+    /// Its port at the entrances, if not the usual one.
+    pub(crate) entrance_port: Option<NonZeroU16>,
     /// The path of the health check.
     #[serde(default = "root")]
     pub health: String,

@@ -191,7 +191,7 @@ impl Service for Backup<'_> {
         template!(Crm, "resources.crm", {
             "archive": ARCHIVE,
             "jobs": JOBS,
-            "tiebreakers": site.tiebreakers(),
+            "tiebreakers": site.tiebreakers(), "moves_address": site.address.is_some() && site.may_have_shortcut(),
             "servers": database_hosts(site),
             "database": database(site).0,
             "writer": matches!(site.kind(), Kind::Galera).then_some(galera::WRITER),

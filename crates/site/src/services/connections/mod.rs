@@ -31,15 +31,15 @@ impl Service for Connections {
         vec!["nftables"]
     }
 
-    fn endpoints(&self, _: &Site) -> Vec<Endpoint> {
+    fn endpoints(&self, site: &Site) -> Vec<Endpoint> {
         let mut tracker =
             Endpoint::new(PORT, "The list of clients' connections", Reach::Controllers);
         tracker.is_udp = true;
-        vec![tracker]
+        Vec::from_iter(site.address.map(|_| tracker))
     }
 
     fn files(&self, site: &Site, _: &Secrets, host: &str) -> Vec<File> {
-        if site.hosts[host].role != Role::Controller {
+        if !has_tracker(site, host) {
             return Vec::new();
         }
         let mut peers = controllers(site);
@@ -48,19 +48,21 @@ impl Service for Connections {
             "address": site.virtual_address(),
             "own": site.address_of(host),
             "peers": peers,
-            "port": PORT,
-        });
+            "port": PORT, "translated": site.may_have_shortcut().then_some(mariadb::PORT), });
         vec![File::unit(Unit::systemd(UNIT), &text)]
     }
 
     fn watch(&self, site: &Site, host: &str, all: &mut probes::Settings) {
-        all.tracker = (site.hosts[host].role == Role::Controller).then(|| probes::Tracker {
+        all.tracker = has_tracker(site, host).then(|| probes::Tracker {
             resource: UNIT.to_owned(),
             heard_file: "/var/lib/quorate-connections/known.heard".into(),
         });
     }
 
     fn resources(&self, site: &Site, _: &Secrets) -> String {
+        if site.address.is_none() {
+            return String::new();
+        }
         let mut apis = super::endpoints(site);
         apis.retain(|it| matches!(it.reach, Reach::Balanced(_, Balancing::Http { .. })));
         unit_clone(site, UNIT)
@@ -70,7 +72,7 @@ impl Service for Connections {
                 "ports": Vec::from_iter(apis.iter().map(|it| it.port)),
                 "servers": controllers(site),
                 "galera": galera::RESOURCE,
-                "database": mariadb::PORT,
+                "database": mariadb::PORT, "read_port": site.galera.read_port,
                 "keystone": site.runs(keystone::NAME).then(|| keystone::api(site).port),
             })
     }
@@ -78,6 +80,11 @@ impl Service for Connections {
     fn restarts(&self) -> Vec<(Unit, Replication)> {
         vec![(Unit::systemd(UNIT), Replication::Background)]
     }
+}
+
+/// No other host can answer for a dead host's own address, so an entrance has none.
+fn has_tracker(site: &Site, host: &str) -> bool {
+    site.address.is_some() && site.hosts[host].role == Role::Controller
 }
 
 fn controllers(site: &Site) -> Vec<IpAddr> {

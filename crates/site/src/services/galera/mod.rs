@@ -1,5 +1,6 @@
 //! MariaDB with Galera, its arbitrator and its health check.
 
+mod client_addresses;
 mod provider;
 mod steps;
 
@@ -63,6 +64,8 @@ const DEFAULTS: [(&str, &str); 4] = [
 struct Installation {
     packages: &'static [&'static str],
     time_zones: &'static str,
+    /// The package with `pt-online-schema-change`.
+    online_alter: Option<&'static str>,
     provider: &'static str,
     arbitrator_package: &'static str,
     arbitrator: &'static str,
@@ -73,6 +76,7 @@ fn installation(site: &Site) -> Installation {
         Family::Debian => Installation {
             packages: &["mariadb-backup", "galera-4", "socat"],
             time_zones: "tzdata",
+            online_alter: Some("percona-toolkit"),
             provider: "/usr/lib/galera/libgalera_smm.so",
             arbitrator_package: "galera-arbitrator-4",
             arbitrator: "/usr/bin/garbd",
@@ -80,6 +84,7 @@ fn installation(site: &Site) -> Installation {
         Family::Suse => Installation {
             packages: &["mariadb-galera", "galera-4-wsrep-provider", "socat"],
             time_zones: "timezone",
+            online_alter: None,
             provider: "/usr/lib64/libgalera_smm.so",
             arbitrator_package: "galera-4",
             arbitrator: "/usr/bin/garbd",
@@ -112,6 +117,7 @@ impl Service for Galera {
             "the site already uses this port",
             "choose another one, such as 3307",
         )?;
+        client_addresses::validate(site, source)?;
         provider::validate(site, source)
     }
 
@@ -125,10 +131,29 @@ impl Service for Galera {
         match role {
             Role::Controller => {
                 let time_zones = site.is_like_one_server().then_some(own.time_zones);
-                [base, server.packages, own.packages, time_zones.as_slice()].concat()
+                let online_alter = own
+                    .online_alter
+                    .filter(|_| site.is_like_one_server() && site.is_database_site());
+                [
+                    base,
+                    server.packages,
+                    own.packages,
+                    time_zones.as_slice(),
+                    online_alter.as_slice(),
+                ]
+                .concat()
             }
             _ => [base, &[own.arbitrator_package, "nftables"]].concat(),
         }
+    }
+
+    fn paths(&self, site: &Site, role: Role) -> Vec<String> {
+        let own = installation(site);
+        let paths = match role {
+            Role::Controller => vec![own.provider, mariadb::installation(site).option_file],
+            _ => vec![own.arbitrator],
+        };
+        paths.into_iter().map(str::to_owned).collect()
     }
 
     fn users(&self, site: &Site, role: Role) -> Vec<(&'static str, &'static str)> {
@@ -196,22 +221,20 @@ impl Service for Galera {
             "cluster": site.name,
             "members": site.controllers(),
             "provider_options": provider::options(site, host),
-            "options": options(site),
+            "options": options(site), "proxies": client_addresses::proxies(site),
             "has_tls": site.tls().is_offered(),
         });
         let client = template!(Options, "check.cnf", {"user": CHECK_USER, "socket": paths.socket});
         // The check listens at all addresses, unless an API has its port at the virtual one, as Heat's does.
-        let is_shared = |it: &Endpoint| {
-            it.places()
-                .iter()
-                .any(|at| at.is_virtual && at.port == CHECK.port)
+        let is_shared = |other: &Endpoint| {
+            other.port == CHECK.port && matches!(other.reach, Reach::Balanced(..))
         };
         let check_address = (site.is_ipv6() || super::endpoints(site).iter().any(is_shared))
             .then(|| site.address_of(host));
         vec![
-            // The agent passes the members when it starts a server.
+            // The agent passes the members when it starts a server, and a running one is told the proxies.
             File {
-                read_once: Some("wsrep_cluster_address"),
+                read_once: &["wsrep_cluster_address", client_addresses::OPTION],
                 ..mariadb::option_file(site, &server)
             }
             .restarting(server_unit())
@@ -229,19 +252,20 @@ impl Service for Galera {
     fn watch(&self, site: &Site, host: &str, all: &mut probes::Settings) {
         let own = (site.hosts[host].role == Role::Controller).then(|| site.address_of(host));
         all.services.push(mariadb::probed(site, RESOURCE, own));
-        all.services
-            .extend(site.galera.read_port.map(|port| probes::Service {
+        if let Some(port) = site.galera.read_port {
+            let reads = probes::Service {
                 name: "database reads".to_owned(),
                 needs: vec![probes::DATABASE.to_owned()],
                 sections: vec![probes::READ_SECTION.to_owned()],
-                at_address: Some(watch::secured(
-                    site,
-                    site.virtual_address(),
-                    port.get(),
-                    probes::Request::SqlRead,
-                )),
                 ..mariadb::probed(site, RESOURCE, own)
-            }));
+            };
+            all.services.push(watch::as_clients(
+                site,
+                port.get(),
+                |_| probes::Request::SqlRead,
+                reads,
+            ));
+        }
         if let Some(own) = own {
             // Its status is about the database, which has a probe of its own.
             let request = probes::Request::Http {
@@ -285,13 +309,18 @@ impl Service for Galera {
             "data": DATA_DIRECTORY,
             "log": ERROR_LOG,
             "socket": paths.socket,
-            "limits_lag": provider::limits_lag(site),
+            "scan": site.galera.scan_mib_per_s,
+        "limits_lag": provider::limits_lag(site),
             "timeouts": [
                 ("commit_timeout", site.galera.commit_timeout_s),
                 ("flow_control_timeout", site.galera.flow_control_timeout_s),
             ],
         });
         galera + &unit_clone(site, CHECK_UNIT)
+    }
+
+    fn inspect(&self, run: &Run<'_>, _: &str) -> Result<()> {
+        mariadb::reachable::refuse_fixed_options(run, &run.controllers())
     }
 
     fn steps<'a>(&'a self, run: &'a Run<'a>, phase: Phase) -> Steps<'a> {
@@ -303,7 +332,7 @@ impl Service for Galera {
                     steps::require_transfer_script(run, &options(site)["wsrep_sst_method"])
                 }),
             ]),
-            Phase::Prepare => steps::prepare_data(run),
+            Phase::Prepare => in_turn([steps::prepare_data(run), client_addresses::prepare(run)]),
             Phase::Settle => in_turn([
                 follow_up(|| steps::wait_for_all(run)),
                 mariadb::time_zones::ensure(run, lead).only_if(site.is_like_one_server()),
@@ -319,8 +348,14 @@ impl Service for Galera {
 
     fn on(&self, run: &Run<'_>, lead: &str, host: &str, event: Event<'_>) -> Result<()> {
         match event {
-            Event::Restarting(RESOURCE) => steps::hand_over(run, lead, host),
-            Event::Restarted(RESOURCE) => steps::wait_for_all(run),
+            Event::Restarting(RESOURCE) => {
+                mariadb::reachable::note(run, host)?;
+                steps::hand_over(run, lead, host)
+            }
+            Event::Restarted(RESOURCE) => {
+                steps::wait_for_all(run)?;
+                mariadb::reachable::compare(run, host)
+            }
             Event::Returned => {
                 steps::wait_for_all(run)?;
                 if run.site.hosts[host].role == Role::Controller {

@@ -7,7 +7,7 @@ use crate::Result;
 use crate::common::galera::PROVIDER_OPTIONS as OPTION;
 use crate::common::{mariadb, security};
 use crate::file::tables::security::Tls;
-use crate::file::tables::sizes::GCACHE;
+use crate::file::tables::sizes::{GCACHE, SEND_WINDOW};
 use crate::file::{Role, Site, Source, in_url};
 
 /// Options that would defeat the election of the server with the newest data.
@@ -86,6 +86,16 @@ pub fn options(site: &Site, host: &str) -> String {
         all.push(format!("gcs.fc_limit={QUEUE_MAX}"));
         all.push("gcs.fc_single_primary=yes".to_owned());
     }
+    // With the default windows, a member waits for an acknowledgment after every few messages.
+    let window = site
+        .size(SEND_WINDOW)
+        .filter(|_| !own(site).iter().any(|pair| pair.contains("send_window=")));
+    all.extend(window.iter().flat_map(|window| {
+        [
+            format!("{SEND_WINDOW}={window}"),
+            format!("evs.user_send_window={window}"),
+        ]
+    }));
     all.extend(own(site).into_iter().chain(gcache).filter(applies));
     all.join(";")
 }

@@ -69,10 +69,11 @@ pub fn unit_defaults(name: &str, unit: &str, awaited: &[String]) -> File {
 pub fn databases(site: &Site, secrets: &Secrets, name: &str) -> String {
     let (all, api) = (site.databases_of(name), format!("{name}_api"));
     let main = super::component(name).map_or("database", |it| it.database_section());
+    let server = site.destination(mariadb::PORT);
     template!(Oslo, "databases.conf", {
         "name": name,
         "password": secrets.get(&mariadb::secret_of(name)),
-        "address": in_url(site.virtual_address()),
+        "address": if server.port == mariadb::PORT { server.host_in_url.clone() } else { server.to_string() },
         "trusted": site.tls().is_offered().then_some(security::TRUSTED_FILE),
         "databases": [(main, all.first()), ("api_database", all.iter().find(|it| **it == api))],
     })

@@ -14,7 +14,7 @@ use quorate_probe::settings as probes;
 pub use existing::Tables;
 pub use settings::{Api, Settings, complete};
 
-use super::{Balancing, Endpoint, Event, Reach, Service, unit_resource};
+use super::{Balancing, Endpoint, Event, Reach, Service, stop_after_handover, unit_resource};
 use crate::Result;
 use crate::common::{memcached, watch};
 use crate::file::{Role, Site, Source};
@@ -156,6 +156,13 @@ impl Service for OpenStack<'_> {
         Vec::from_iter(own.chain(["curl"]).filter(|_| self.settings.is_installed()))
     }
 
+    fn paths(&self, _: &Site, _: Role) -> Vec<String> {
+        let scripts = self.settings.apis.iter().filter_map(|api| api.wsgi.clone());
+        scripts
+            .filter(|script| self.component.is_some() && script.starts_with('/'))
+            .collect()
+    }
+
     /// oslo.config stops at a file that it cannot read, so the group must exist before the package does.
     fn groups(&self) -> Vec<&str> {
         Vec::from_iter(
@@ -245,7 +252,7 @@ impl Service for OpenStack<'_> {
             } else {
                 api.unit.clone()
             };
-            all.services.push(probes::Service {
+            let service = probes::Service {
                 redundancy: if self.settings.is_single(&api.unit) {
                     probes::Redundancy::Failover
                 } else {
@@ -254,14 +261,14 @@ impl Service for OpenStack<'_> {
                 is_restartable: !self.settings.is_single(&api.unit),
                 needs: needs.map(str::to_owned).collect(),
                 sections: vec![api.unit.clone()],
-                at_address: Some(watch::secured(
-                    site,
-                    site.virtual_address(),
-                    api.port.get(),
-                    request,
-                )),
                 ..watch::unit_service(&name, &api.unit, own)
-            });
+            };
+            all.services.push(watch::as_clients(
+                site,
+                api.port.get(),
+                |_| request.clone(),
+                service,
+            ));
         }
     }
 
@@ -278,8 +285,16 @@ impl Service for OpenStack<'_> {
                     .settings
                     .api_of(unit)
                     .is_none_or(|it| it.wsgi.is_none());
-            unit_resource(site, unit, copies, health_url.as_deref())
-                + &template!(Crm, "order.crm", {"unit": unit, "is_single": is_single, "is_packaged": is_packaged, "keystone": is_packaged.then(|| keystone::unit(site)), "needs_proxy": site.tls().is_offered() && health_url.is_some()})
+            // A unit that uses its own host's HAProxy must stop before the handover, which takes that one's route away.
+            let handover =
+                (!site.uses_loopback()).then(|| stop_after_handover(site, unit, !is_single));
+            unit_resource(
+                site,
+                unit,
+                copies,
+                health_url.as_deref().map(|url| ("health-url", url)),
+            ) + &handover.unwrap_or_default()
+                + &template!(Crm, "order.crm", {"unit": unit, "is_single": is_single, "is_packaged": is_packaged, "keystone": is_packaged.then(|| keystone::unit(site)), "needs_route": site.uses_loopback(), "needs_proxy": site.tls().is_offered() && health_url.is_some()})
         };
         String::from_iter(self.own_units().into_iter().map(statements))
     }
@@ -323,9 +338,7 @@ impl Service for OpenStack<'_> {
                 keystone::register_itself(run),
             ]),
             Phase::Complete => follow_up(|| steps::wait_for_units(run, run.lead(), self)),
-            Phase::Finish if runs && self.name == keystone::NAME && run.site.tls().is_offered() => {
-                steps::move_endpoints(run)
-            }
+            Phase::Finish if runs && self.name == keystone::NAME => steps::move_endpoints(run),
             _ => Steps::default(),
         }
     }

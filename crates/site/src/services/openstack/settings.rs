@@ -4,7 +4,7 @@ use super::{component, glance, keystone};
 use crate::Result;
 use crate::distribution::Family;
 pub use crate::file::tables::service::{Api, Settings};
-use crate::file::{Site, Source, in_url};
+use crate::file::{Destination, Site, Source};
 
 impl Api {
     /// Its port at each controller's own address.
@@ -20,20 +20,36 @@ impl Api {
         })
     }
 
-    /// Its URL for the site's own services.
+    /// Its URL for the clients whose settings are written.
     pub fn url(&self, site: &Site) -> String {
-        self.url_at(site.tls().is_offered(), &in_url(site.virtual_address()))
+        self.url_at(site.tls().is_offered(), &site.destination(self.port.get()))
+    }
+
+    fn in_catalog(&self, site: &Site) -> Destination {
+        site.destinations(site.main_way(), self.port.get())
+            .swap_remove(0)
+    }
+
+    /// Its URL for other services, which may be outside the site.
+    pub fn internal_url(&self, site: &Site) -> String {
+        self.url_at(site.tls().is_offered(), &self.in_catalog(site))
     }
 
     /// Its URL for users.
     pub fn public_url(&self, site: &Site) -> String {
-        let name = site.security.as_ref().and_then(|it| it.api_name.as_ref());
-        name.map_or_else(|| self.url(site), |name| self.url_at(true, name))
+        let name = site
+            .security
+            .as_ref()
+            .and_then(|security| security.api_name.as_ref());
+        name.map_or_else(
+            || self.internal_url(site),
+            |name| self.url_at(true, &Destination::new(name, self.in_catalog(site).port)),
+        )
     }
 
-    pub fn url_at(&self, has_tls: bool, host: &str) -> String {
+    pub fn url_at(&self, has_tls: bool, destination: &Destination) -> String {
         let scheme = if has_tls { "https" } else { "http" };
-        format!("{scheme}://{host}:{}{}", self.port, self.catalog_path)
+        format!("{scheme}://{destination}{}", self.catalog_path)
     }
 
     /// The URL of its health check on one host.
@@ -87,7 +103,7 @@ pub fn complete(site: &mut Site) {
     let running = Vec::from_iter(running.map(|(name, _)| name.clone()));
     let values = serde_json::json!({
         "is_suse": is_suse,
-        "is_ubuntu": site.distribution().name.starts_with("ubuntu"),
+        "is_ubuntu": site.distribution().is_ubuntu(),
         "has_modules": site.distribution().has_wsgi_modules,
         "running": running,
     });

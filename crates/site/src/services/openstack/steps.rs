@@ -190,7 +190,7 @@ fn restart_in_turn(run: &Run<'_>, lead: &str, service: &OpenStack<'_>) -> Result
     })
 }
 
-/// Changes the catalog to TLS once all services have the CA. Those that call others remember the endpoints, so they restart again.
+/// Changes the catalog to TLS or to another way in, once all services are ready for that. Those that call others remember the endpoints, so they restart again.
 pub fn move_endpoints<'a>(run: &'a Run<'a>) -> Steps<'a> {
     let mut callers = super::all(run.site);
     callers.retain(|service| service.keystone_user() == Some(service.name));

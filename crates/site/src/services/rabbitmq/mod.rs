@@ -227,7 +227,7 @@ impl Service for Rabbitmq {
         let mut files = vec![
             File::new("/etc/rabbitmq/rabbitmq-env.conf", &environment).restarting(unit()),
             File {
-                read_once: Some("{host,"),
+                read_once: &["{host,"],
                 loader: sh!(load_broker_addresses, prefix),
                 ..File::verbatim(ADDRESSES_FILE, &addresses).restarting(unit())
             },
@@ -265,7 +265,7 @@ impl Service for Rabbitmq {
             "brokers": Vec::from_iter(site.brokers().into_iter().map(short_name)),
         });
         files.push(File {
-            read_once: Some("cluster_formation.classic_config."),
+            read_once: &["cluster_formation.classic_config."],
             ..File::new("/etc/rabbitmq/rabbitmq.conf", &settings).restarting(unit())
         });
         if let Some(tls) = &tls {
@@ -284,27 +284,28 @@ impl Service for Rabbitmq {
             return;
         }
         let is_quorum = !site.rabbitmq.is_mirrored();
-        let target = |address, place: &str| {
-            let queue = probes::Queue {
+        let request = |place: &str| {
+            probes::Request::Message(probes::Queue {
                 vhost: site.rabbitmq.vhost.clone(),
                 queue: format!("{}.{}.{place}", quorate_probe::ACCOUNT, short_name(host)),
                 is_quorum,
-            };
-            Some(watch::secured(
-                site,
-                address,
-                port(site),
-                probes::Request::Message(queue),
-            ))
+            })
         };
-        all.services.push(probes::Service {
+        let own = watch::secured(site, site.address_of(host), port(site), request("own"));
+        let service = probes::Service {
             redundancy: probes::Redundancy::Majority,
             // The agent for mirrored queues restarts its brokers itself.
             is_restartable: is_quorum,
             sections: Vec::from_iter(listeners(site).iter().map(|it| it.1.to_owned())),
-            at_address: target(site.virtual_address(), "address"),
-            ..watch::unit_service(SERVICE, UNIT, target(site.address_of(host), "own"))
-        });
+            ..watch::unit_service(SERVICE, UNIT, Some(own))
+        };
+        let as_client = |entrance: Option<&str>| {
+            request(&entrance.map_or("address".to_owned(), |host| {
+                format!("at-{}", short_name(host))
+            }))
+        };
+        all.services
+            .push(watch::as_clients(site, port(site), as_client, service));
         all.broker = Some(probes::Broker {
             service: SERVICE.to_owned(),
             node: format!("rabbit@{}", short_name(host)),
@@ -323,10 +324,10 @@ impl Service for Rabbitmq {
             "control_wrapper": CONTROL_FILE,
             "promote_script": PROMOTE_FILE,
             "port": port(site),
-            "address": site.virtual_address(),
+            "proxy_addresses": Vec::from_iter(site.address.into_iter().chain(site.entrances.as_ref().map(|_| crate::file::LOOPBACK))),
             "copies": site.brokers().len(),
             "tiebreakers": site.tiebreakers(),
-        }) + &super::stop_after_handover(UNIT, true)
+        }) + &super::stop_after_handover(site, UNIT, true)
     }
 
     fn inspect(&self, run: &Run<'_>, _: &str) -> Result<()> {

@@ -13,7 +13,6 @@ use crate::common::rabbitmq::{
     PASSWORD_SECRET, PREPARED, UNIT, import, listeners, prefix, replicates_replies, short_name,
 };
 use crate::common::{haproxy, watch};
-use crate::file::in_url;
 use crate::host::{Script, cmd, locked, sh};
 use crate::secrets::random;
 use crate::services::Endpoint;
@@ -72,13 +71,10 @@ pub fn move_links_to_tls<'a>(run: &'a Run<'a>) -> Steps<'a> {
         })
 }
 
-/// Waits until every controller reaches the brokers at the virtual address, before the services are told to.
+/// Waits until every controller reaches the brokers through HAProxy, before the services are told to.
 pub fn wait_for_address(run: &Run<'_>) -> Result<()> {
     let (port, section) = listeners(run.site)[0];
-    let target = format!(
-        "TCP:{}:{port},connect-timeout=3",
-        in_url(run.site.virtual_address())
-    );
+    let target = format!("TCP:{},connect-timeout=3", run.site.destination(port));
     run.each(&run.serving(run.controllers()), |host| {
         let step = Step::new(host, "brokers behind the address").journal(&[haproxy::UNIT]);
         let hint = format!("open TCP port {port} at the virtual address");

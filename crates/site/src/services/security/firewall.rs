@@ -6,7 +6,7 @@ use serde::Serialize;
 
 use crate::common::security::{addresses, clients};
 use crate::file::Site;
-use crate::services::{self, Audience};
+use crate::services::{self, At, Audience};
 use crate::template::template;
 
 /// A port of a site, and who may reach it.
@@ -30,14 +30,17 @@ pub struct Port {
 pub fn ports(site: &Site) -> Vec<Port> {
     let mut all = Vec::new();
     for endpoint in services::endpoints(site) {
-        for place in endpoint.places() {
+        for place in endpoint.places(site) {
             let named = |hosts: Vec<&str>| (hosts.join(", "), Some(addresses(site, &hosts)));
             let (from, sources) = match (place.audience, clients(site)) {
                 (Audience::Host, _) => ("the host itself".to_owned(), Some(Vec::new())),
                 (Audience::Servers, _) => named(site.names(|role| !role.is_witness())),
                 (Audience::Hosts, _) => named(site.all_hosts()),
                 (Audience::Clients, Some(sources)) => {
-                    let networks = sources[site.hosts.len() + 1..].iter().map(String::as_str);
+                    let networks = sources
+                        [site.hosts.len() + usize::from(site.address.is_some())..]
+                        .iter()
+                        .map(String::as_str);
                     let names = Vec::from_iter(site.all_hosts().into_iter().chain(networks));
                     (names.join(", "), Some(sources))
                 }
@@ -46,8 +49,8 @@ pub fn ports(site: &Site) -> Vec<Port> {
             all.push(Port {
                 port: place.port,
                 protocol: if endpoint.is_udp { "udp" } else { "tcp" },
-                address: place.is_virtual.then(|| site.virtual_address()),
-                purpose: endpoint.purpose.to_string(),
+                address: site.address.filter(|_| place.at == At::VirtualAddress),
+                purpose: endpoint.purpose_at(place),
                 from,
                 sources,
             });
@@ -61,5 +64,5 @@ pub fn rules(site: &Site) -> String {
     let mut ports = ports(site);
     // A service at the hosts' own addresses may listen at the virtual one too, so its rule comes last.
     ports.sort_by_key(|it| it.address.is_none());
-    template!(Words, "firewall.nft", {"ports": ports, "ip": if site.is_ipv6() { "ip6" } else { "ip" }})
+    template!(Words, "firewall.nft", {"ports": ports, "translated": site.may_have_shortcut().then_some(crate::common::mariadb::PORT), "ip": if site.is_ipv6() { "ip6" } else { "ip" }})
 }

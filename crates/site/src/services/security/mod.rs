@@ -24,7 +24,7 @@ use crate::common::security::{
     Certificate, ISSUER_FILE, PUBLIC_FILE, RELOAD_FILE, TRUSTED_FILE, certificate_file, renew,
 };
 use crate::common::{keystone, rabbitmq};
-use crate::file::{Role, Site, Source};
+use crate::file::{LOOPBACK, Role, Site, Source};
 use crate::plan::Phase;
 use crate::secrets::Secrets;
 use crate::steps::files::File;
@@ -143,7 +143,17 @@ impl Security<'_> {
         let services = services.filter_map(|it| it.certificate(site, host).map(service));
         let mut names = vec![host.to_owned(), rabbitmq::short_name(host).to_owned()];
         names.dedup();
-        names.extend([site.address_of(host), site.virtual_address()].map(|it| it.to_string()));
+        let mut addresses = Vec::from_iter([site.address_of(host)].into_iter().chain(site.address));
+        // The server that ends a client's TLS need not be the one at which the client came in.
+        if site.entrances.is_some() {
+            let others = site
+                .controllers()
+                .into_iter()
+                .filter(|other| *other != host);
+            addresses.extend(others.map(|other| site.address_of(other)).chain([LOOPBACK]));
+        }
+        names.extend(addresses.iter().map(ToString::to_string));
+        names.extend(site.entrance_name().map(str::to_owned));
         let has_public = self.0.api_certificate.is_some();
         names.extend(self.0.api_name.clone().filter(|_| !has_public));
         if site.hosts[host].role != Role::Tiebreaker {

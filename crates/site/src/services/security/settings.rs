@@ -1,23 +1,13 @@
 //! The `[security]` table.
 
 use crate::Result;
+use crate::common::security::is_dns_name;
 pub use crate::file::tables::security::{Settings, Tls};
 use crate::file::{Kind, Site, Source, period_s};
 
 const KEY_PERIODS_S: std::ops::RangeInclusive<u32> = 6 * 3600..=365 * 86_400;
 
-const NAME_BYTES_MAX: usize = 253;
 const DATABASE_NAMES_MAX: usize = 50;
-
-fn is_dns_name(name: &str) -> bool {
-    let is_label = |label: &str| {
-        let is_allowed = |c: char| c.is_ascii_alphanumeric() || c == '-';
-        (1..=63).contains(&label.len()) && label.chars().all(is_allowed)
-    };
-    name.len() <= NAME_BYTES_MAX
-        && name.split('.').all(is_label)
-        && name.contains(char::is_alphabetic)
-}
 
 impl Settings {
     pub(super) fn key_period_s(&self) -> Option<u32> {
@@ -46,8 +36,8 @@ impl Settings {
         require(
             networks.all(|it| it.address.is_ipv6() == site.is_ipv6()),
             "client_networks",
-            "a network is of another IP version than the virtual address, so it could not reach that",
-            "list the networks from which the clients connect to the virtual address",
+            "a network is of another IP version than the site's addresses, so it could not reach them",
+            "list the networks from which the clients connect",
         )?;
         require(
             self.key_period_s().is_some(),

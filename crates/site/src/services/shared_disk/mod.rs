@@ -144,6 +144,7 @@ impl Service for SharedDisk<'_> {
                 "directory": storage.directory,
                 "unfit": quorate_model::UNFIT_ATTRIBUTE,
                 "address": address::primitive(site, "db-address", [60, 10]),
+            "provider": crate::common::address::provider_primitive(site, "db-address-provider"),
                 "config": paths.option_file,
                 "data": storage.data_directory(),
                 "socket": paths.socket,
@@ -153,6 +154,7 @@ impl Service for SharedDisk<'_> {
     }
 
     fn inspect(&self, run: &Run<'_>, _: &str) -> Result<()> {
+        mariadb::reachable::refuse_fixed_options(run, &run.names(|role| !role.is_witness()))?;
         disks::inspect(run, self.0)
     }
 
@@ -175,6 +177,8 @@ impl Service for SharedDisk<'_> {
 
     fn on(&self, run: &Run<'_>, lead: &str, host: &str, event: Event<'_>) -> Result<()> {
         match event {
+            Event::Restarting(_) => mariadb::reachable::note(run, host),
+            Event::Restarted(_) => mariadb::reachable::compare(run, host),
             Event::Updated => server::remove_stray_database(run, self.0, host),
             Event::Returned => mariadb::upgrade_tables(run, steps::wait_for_database(run, lead)?),
             _ => Ok(()),

@@ -5,13 +5,14 @@ use quorate_probe::settings;
 use super::Service;
 use crate::Result;
 use crate::common::watch::PASSWORD_SECRET;
+use crate::file::tables::notify;
 use crate::file::{Role, Site, Source};
 use crate::host::cmd;
 use crate::plan::Phase;
 use crate::secrets::Secrets;
 use crate::steps::files::File;
 use crate::steps::restart::Unit;
-use crate::steps::{Run, Step, Steps, follow_up, in_turn, on_each};
+use crate::steps::{Run, Step, Steps, follow_up, in_turn, on_each, refuse_unless};
 use crate::template::template;
 
 const UNIT: &str = "quorate-watch";
@@ -23,6 +24,7 @@ pub fn settings(site: &Site, host: &str) -> settings::Settings {
     let mut all = settings::Settings {
         detection_ms: site.detection_ms,
         restart_after_s: site.watch.restart_after_s,
+        is_outsider: site.hosts[host].role == Role::Tiebreaker,
         disks: vec!["/var/lib/quorate".into(), "/var/log".into()],
         ..settings::Settings::default()
     };
@@ -53,6 +55,28 @@ fn restart_exceptions(site: &Site, host: &str) -> String {
     )
 }
 
+fn recipients(stated: &notify::Settings, secrets: &Secrets) -> settings::Notify {
+    let url = |wanted: &str| {
+        let (key, url) = stated.urls().find(|(key, _)| *key == wanted)?;
+        Some(
+            if url == notify::SECRET {
+                secrets.get(&format!("notify.{key}"))
+            } else {
+                url
+            }
+            .to_owned(),
+        )
+    };
+    settings::Notify {
+        mail: stated.recipients().to_vec(),
+        from: stated.from.clone(),
+        smtp: url("smtp"),
+        webhook: url("webhook"),
+        chat: url("chat"),
+        heartbeat: url("heartbeat"),
+    }
+}
+
 pub struct Watch;
 
 impl Service for Watch {
@@ -64,7 +88,35 @@ impl Service for Watch {
         true
     }
 
+    fn packages(&self, site: &Site, _: Role) -> Vec<&'static str> {
+        site.notify
+            .iter()
+            .flat_map(|_| ["curl", "ca-certificates"])
+            .collect()
+    }
+
+    fn inspect(&self, run: &Run<'_>, _: &str) -> Result<()> {
+        let hosts = run.names(|_| {
+            run.site
+                .notify
+                .as_ref()
+                .is_some_and(notify::Settings::needs_sendmail)
+        });
+        let help = "name a mail server with `smtp` in [notify], or install one on each host, such as msmtp-mta";
+        let check = |host: &str| {
+            refuse_unless(
+                run.succeeds(host, &cmd!["test", "-x", "/usr/sbin/sendmail"])?,
+                format!("{host} has no sendmail for [notify]"),
+                help,
+            )
+        };
+        run.each(&hosts, check).map(drop)
+    }
+
     fn validate(&self, site: &Site, source: &Source<'_>) -> Result<()> {
+        site.notify
+            .iter()
+            .try_for_each(|settings| settings.validate(source))?;
         source.require(
             matches!(site.watch.restart_after_s, 0 | 15..=86_400),
             &["watch", "restart_after_s"],
@@ -82,6 +134,10 @@ impl Service for Watch {
         if !all.services.is_empty() {
             all.password = secrets.get(PASSWORD_SECRET).to_owned();
         }
+        all.notify = site
+            .notify
+            .as_ref()
+            .map(|settings| recipients(settings, secrets));
         let text = toml::to_string(&all).expect("the settings are plain tables");
         vec![
             File::secret(settings::FILE, &text).restarting(Unit::systemd(UNIT)),
@@ -119,12 +175,24 @@ fn wait_until_served(run: &Run<'_>) -> Result<()> {
     {
         return Ok(());
     }
+    let probe = |host: &str| run.execute(host, &cmd!["quorate", "watch", "--once"].quietly());
     let on_host = |host: &str| {
-        let hint = format!("check that {host} may connect to the virtual address");
-        let step = Step::new(host, "clients served").hint(hint).patience_s(60);
-        run.wait(&step, || {
-            run.execute(host, &cmd!["quorate", "watch", "--once"].quietly())
-        })
+        let hint = format!(
+            "check that {host} may connect to the clients' ports, which `quorate up --plan` lists"
+        );
+        run.wait(
+            &Step::new(host, "clients served").hint(hint).patience_s(60),
+            || probe(host),
+        )
     };
-    run.each(&run.all_hosts(), on_host).map(drop)
+    run.each(&run.names(|role| role != Role::Tiebreaker), on_host)?;
+    for host in run.names(|role| role == Role::Tiebreaker) {
+        if let Err(error) = probe(host) {
+            run.warn(&format!(
+                "{host} is not served as a client, so its probes do not count: {}",
+                error.message
+            ));
+        }
+    }
+    Ok(())
 }

@@ -1,11 +1,11 @@
-//! A client at the virtual address, which runs on one host while another is updated.
+//! A client at the virtual address or the entrance of its own host, which runs on one host while another is updated.
 
 use std::time::Duration;
 
 use super::SCRIPTS;
 use crate::Result;
 use crate::common::{mariadb, security};
-use crate::file::{Kind, in_url};
+use crate::file::{Destination, Kind};
 use crate::host::sh;
 use crate::steps::{Change, Run, Step, poll, refuse_unless, require};
 use crate::template::template;
@@ -29,8 +29,12 @@ impl<'a> Watch<'a> {
                 .then_some(security::TRUSTED_FILE),
         );
         let account = site.services.keys().next();
+        let way_to = |port| match site.address {
+            Some(address) => Destination::new(&address.to_string(), port),
+            None => Destination::new(&site.address_of(host).to_string(), site.entrance_port(port)),
+        };
         let options = template!(Options, "client.cnf", {
-            "address": site.virtual_address(),
+            "server": way_to(mariadb::PORT),
             "user": account,
             "password": account.map(|name| run.secrets.get(&mariadb::secret_of(name))),
             "trusted": trusted,
@@ -40,12 +44,10 @@ impl<'a> Watch<'a> {
             .values()
             .filter(|it| it.run)
             .flat_map(|it| &it.apis);
-        let (scheme, address) = (
-            trusted.map_or("http", |_| "https"),
-            in_url(site.virtual_address()),
+        let scheme = trusted.map_or("http", |_| "https");
+        let urls = Vec::from_iter(
+            apis.map(|api| format!("{scheme}://{}{}", way_to(api.port.get()), api.health)),
         );
-        let urls =
-            Vec::from_iter(apis.map(|it| format!("{scheme}://{address}:{}{}", it.port, it.health)));
         run.execute(
             host,
             &sh!(start_client, PROGRAM, options, trusted.unwrap_or(""), urls),
@@ -93,13 +95,21 @@ impl<'a> Watch<'a> {
         Ok(longest)
     }
 
-    /// Stops the client, and reports what it has seen of a host's update.
-    pub fn finish(self, host: &str, updated: Result<()>) -> Result<()> {
-        let longest = updated.and_then(|()| self.check());
+    /// Stops the client, and returns its longest wait if the work has succeeded.
+    pub fn stop(self, work: Result<()>) -> Result<Duration> {
+        let longest = work.and_then(|()| self.check());
         self.run.execute(self.host, &sh!(stop_client))?;
-        let summary = format!("its longest wait was {:.1} s", longest?.as_secs_f64());
-        self.run
-            .note(&Step::new(host, "client"), Change::to(summary));
+        longest
+    }
+
+    /// The same, and reports what it has seen of a host's update.
+    pub fn finish(self, host: &str, updated: Result<()>) -> Result<()> {
+        let run = self.run;
+        let summary = format!(
+            "its longest wait was {:.1} s",
+            self.stop(updated)?.as_secs_f64()
+        );
+        run.note(&Step::new(host, "client"), Change::to(summary));
         Ok(())
     }
 }

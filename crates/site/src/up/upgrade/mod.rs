@@ -1,6 +1,6 @@
 //! `quorate up --upgrade`: updates the packages on one drained host after the other.
 
-mod client;
+pub(super) mod client;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

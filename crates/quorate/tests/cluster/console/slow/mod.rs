@@ -1,6 +1,7 @@
 //! With a real browser, terminal, Prometheus and shells.
 
 mod browser;
+mod database;
 mod page;
 mod prometheus;
 mod site;

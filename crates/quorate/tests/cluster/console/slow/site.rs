@@ -13,7 +13,7 @@ use super::prometheus::site_queries;
 use crate::cluster::console::{can_run, eventually};
 
 const UNIT: &str = include_str!("../../../../../../packaging/systemd/quorate-web.service");
-const URL: &str = "http://127.0.0.1:5408/";
+pub const URL: &str = "http://127.0.0.1:5408/";
 const WIDTH: u32 = 1180;
 
 #[test]
@@ -44,12 +44,7 @@ fn a_site_goes_through_a_switchover_and_a_failover_from_the_page() {
     let other = CONTROLLERS.into_iter().find(|name| *name != own.name());
     let other = lab.host(other.unwrap()).unwrap();
 
-    // As the package runs it, with the unit's restrictions.
-    own.write("/etc/systemd/system/quorate-web.service", UNIT)
-        .unwrap();
-    own.shell("systemctl daemon-reload && systemctl start quorate-web")
-        .unwrap();
-    eventually(|| metrics(own), |text| text.contains("quorate_up 1"));
+    serve_page(own);
     let profile = tempfile::tempdir().unwrap();
     let mut browser = Browser::start_in(own.init(), profile.path());
     browser.display(WIDTH, 720, "light");
@@ -117,6 +112,15 @@ fn a_site_goes_through_a_switchover_and_a_failover_from_the_page() {
     drop(browser);
     eventually(|| own.init(), |now| now.is_some() && *now != boot);
     judge.approve("the page's own host is rebooted");
+}
+
+/// As the package runs it, with the unit's restrictions.
+pub fn serve_page(host: &Host) {
+    host.write("/etc/systemd/system/quorate-web.service", UNIT)
+        .unwrap();
+    host.shell("systemctl daemon-reload && systemctl start quorate-web")
+        .unwrap();
+    eventually(|| metrics(host), |text| text.contains("quorate_up 1"));
 }
 
 fn metrics(host: &Host) -> String {

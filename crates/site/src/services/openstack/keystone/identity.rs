@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 
 use super::{ADMIN, NAME, SCRIPTS, SERVICE_PROJECT, api, region, secret_of};
 use crate::common::{memcached, security, watch};
+use crate::file::Destination;
 use crate::host::{Script, cmd, locked, sh};
 use crate::services::openstack::Api;
 use crate::steps::{Change, Run, Step, Steps, in_turn, items, require};
@@ -311,22 +312,60 @@ fn endpoints<'a>(run: &'a Run<'a>, name: &'a str, own: &'a Api, kind: &'a str) -
 pub fn url_for(run: &Run<'_>, api: &Api, interface: &str) -> String {
     match interface {
         "public" => api.public_url(run.site),
-        _ => api.url(run.site),
+        _ => api.internal_url(run.site),
     }
 }
 
-/// Gives the site's present URLs to the endpoints that `up` has created at the virtual address. `before` runs on every controller first.
+/// Where `up` may have put an API in the catalog, in this run or the last one.
+fn own_destinations(run: &Run<'_>, api: &Api) -> Vec<Destination> {
+    let (site, port) = (run.site, api.port.get());
+    let former = |key: &str| run.seen.difference.as_ref()?.get(key)?.clone();
+    let addresses = site
+        .address
+        .map(|address| address.to_string())
+        .into_iter()
+        .chain(former("address"));
+    let names = site
+        .entrance_name()
+        .map(str::to_owned)
+        .into_iter()
+        .chain(former("entrances.name"));
+    // The public name stays, and its port follows the way in.
+    let changes_way = run
+        .seen
+        .changed()
+        .any(|key| key == "address" || key.starts_with("entrances"));
+    let public = site
+        .security
+        .as_ref()
+        .and_then(|security| security.api_name.clone())
+        .filter(|_| changes_way);
+    let at_address = addresses
+        .chain(public.clone())
+        .map(|host| Destination::new(&host, port));
+    at_address
+        .chain(
+            names
+                .chain(public)
+                .map(|host| Destination::new(&host, site.entrance_port(port))),
+        )
+        .collect()
+}
+
+/// Gives the site's present URLs to the endpoints that `up` has created. `before` runs on every controller first.
 pub fn move_endpoints<'a>(run: &'a Run<'a>, before: Script) -> Steps<'a> {
     let lead = run.lead();
     let moved = move |endpoint: &Value| {
-        let address = crate::file::in_url(run.site.virtual_address());
         let services = run.site.services.values().filter(|it| it.run);
         let apis = Vec::from_iter(services.flat_map(|it| &it.apis));
         let (id, url) = (endpoint["id"].as_str()?, endpoint["url"].as_str()?);
         let is_own = |api: &&&Api| {
-            [false, true]
-                .iter()
-                .any(|tls| api.url_at(*tls, &address) == url)
+            let is_at = |destination: &Destination| {
+                [false, true]
+                    .iter()
+                    .any(|has_tls| api.url_at(*has_tls, destination) == url)
+            };
+            own_destinations(run, api).iter().any(is_at)
         };
         let wanted = url_for(
             run,

@@ -14,8 +14,8 @@ pub const TRANSPORT: &str = "none:///cell1";
 /// A template that Nova fills from its settings, so it follows a change of password.
 pub fn url(site: &Site, database: &str) -> String {
     // Nova would fill an IPv6 address in without its brackets.
-    let host = if site.is_ipv6() {
-        in_url(site.virtual_address())
+    let host = if site.own_way_in().is_ipv6() {
+        in_url(site.own_way_in())
     } else {
         "{hostname}".to_owned()
     };
@@ -66,7 +66,7 @@ pub fn require_own(run: &Run<'_>, lead: &str) -> Result<()> {
         lead,
         &format!("SELECT database_connection FROM {MAPPINGS} WHERE {IS_CELL0}"),
     )?;
-    let is_own = ["{hostname}".to_owned(), in_url(run.site.virtual_address())]
+    let is_own = ["{hostname}".to_owned(), in_url(run.site.own_way_in())]
         .iter()
         .any(|it| present.contains(&format!("@{it}/")) || present.contains(&format!("@{it}:")));
     refuse_unless(

@@ -1,0 +1,150 @@
+//! The database as its owner sees it: how to connect, what it does, and what can be restored.
+
+use quorate_core::state::ClusterState;
+use quorate_status::incidents::Incident;
+use quorate_status::picture::Picture;
+use quorate_status::services::{Reports, Serving};
+use serde::Serialize;
+
+use super::Health;
+use crate::panels::{self, Panel};
+
+#[derive(Debug, Clone, Serialize)]
+pub struct Database {
+    /// The site has no other service, so the page opens with this.
+    pub is_alone: bool,
+    pub health: Health,
+    pub is_served: bool,
+    /// The same in words.
+    pub headline: String,
+    pub detail: String,
+    /// The last day, in words.
+    pub day: String,
+    pub connect: Panel,
+    /// The servers, their sessions and their statements.
+    pub panels: Vec<Panel>,
+    pub backups: Option<Timeline>,
+    /// The changes of the writer, and the outages.
+    pub marks: Vec<Mark>,
+}
+
+/// Unix milliseconds.
+#[derive(Debug, Clone, Serialize)]
+pub struct Timeline {
+    pub panel: Panel,
+    /// The beginning and the end of each time that can be restored.
+    pub spans: Vec<[i64; 2]>,
+    pub bases: Vec<i64>,
+    pub tested_ms: Option<i64>,
+}
+
+#[derive(Debug, Clone, Serialize)]
+pub struct Mark {
+    pub at_ms: i64,
+    pub is_failure: bool,
+    pub text: String,
+}
+
+impl Database {
+    /// `None` without a probed database.
+    pub fn of(
+        state: &ClusterState,
+        picture: &Picture,
+        reports: &Reports<'_>,
+        incidents: &[Incident],
+        runs_jobs: bool,
+    ) -> Option<Self> {
+        let line = picture
+            .services
+            .iter()
+            .find(|line| line.name == "database")?;
+        let service = super::services::Service::of(line);
+        let writer = line
+            .writer
+            .as_ref()
+            .or(line.nodes.first())
+            .map_or(String::new(), |writer| format!("The writer is {writer}. "));
+        let (headline, detail) = match (line.state, line.spare_hosts) {
+            (Serving::Served, Some(0)) => (
+                "Clients are served now",
+                format!("{writer}One more fault can stop the database."),
+            ),
+            (Serving::Served, _) => (
+                "Clients are served now",
+                format!("{writer}The site {}.", line.remark()),
+            ),
+            (Serving::NotServed, _) => ("Clients are NOT served", line.note.clone()),
+            (Serving::Stopped, _) => ("The database is stopped", String::new()),
+            (Serving::Unknown, _) => (
+                "It is not known whether clients are served",
+                line.note.clone(),
+            ),
+        };
+        let writers = Vec::from_iter(
+            quorate_status::galera::roster::Roster::all(state)
+                .iter()
+                .filter_map(|roster| roster.writer_resource(state).map(str::to_owned)),
+        );
+        let concerns_clients = |incident: &&Incident| {
+            !incident.outages.is_empty()
+                || incident
+                    .services
+                    .iter()
+                    .any(|service| writers.contains(&service.resource))
+        };
+        let backups = panels::site::backups(picture, runs_jobs)
+            .zip(picture.backups.as_ref())
+            .map(|(panel, backups)| {
+                let restorable = state
+                    .services
+                    .as_ref()
+                    .and_then(|history| history.restorable.clone())
+                    .unwrap_or_default();
+                Timeline {
+                    panel,
+                    spans: restorable
+                        .spans
+                        .iter()
+                        .map(|span| {
+                            [
+                                span.from_ms,
+                                span.to_ms
+                                    .or(backups.archive.complete_ms)
+                                    .unwrap_or(span.from_ms)
+                                    .max(span.from_ms),
+                            ]
+                        })
+                        .collect(),
+                    bases: restorable.bases_ms,
+                    tested_ms: backups.contents.last_test.as_ref().map(|test| test.at_ms),
+                }
+            });
+        let servers = picture
+            .galera
+            .iter()
+            .map(|galera| panels::site::servers(galera, picture));
+        Some(Self {
+            is_alone: picture
+                .services
+                .iter()
+                .all(|line| line.name.starts_with("database") || line.name == "backups"),
+            health: service.health,
+            is_served: line.state == Serving::Served,
+            headline: headline.to_owned(),
+            detail,
+            day: service.day,
+            connect: panels::database::connect(state),
+            panels: servers.chain(panels::database::activity(reports)).collect(),
+            backups,
+            marks: incidents
+                .iter()
+                .filter(concerns_clients)
+                .map(|incident| Mark {
+                    at_ms: incident.at_ms,
+                    is_failure: incident.is_failure,
+                    text: incident.text.clone(),
+                })
+                .collect(),
+        })
+    }
+}

@@ -1,0 +1,53 @@
+//! What sampling the running statements costs the writer.
+
+use std::path::Path;
+
+use quorate_lab::run::run;
+use quorate_lab::{Host, LabError, VIRTUAL_ADDRESS};
+use serde_json::json;
+
+use super::{load, sysbench};
+use crate::galera::{Services, Site};
+
+const SECONDS: u32 = 60;
+/// The nanoseconds on a processor of the sampler's thread, and of the server's threads that serve Quorate's account.
+const PROCESSOR_TIME: &str = r#"cat $(grep -lx activity /proc/$(systemctl show -P MainPID quorate-watch)/task/*/comm | sed s/comm/schedstat/) | cut -d' ' -f1
+for thread in $(mariadb -Ne "SELECT tid FROM information_schema.processlist WHERE user = 'quorate'"); do cut -d' ' -f1 /proc/$(pgrep -ox mariadbd)/task/$thread/schedstat; done"#;
+
+fn seconds(host: &Host) -> Result<f64, LabError> {
+    Ok(host
+        .shell(PROCESSOR_TIME)?
+        .lines()
+        .filter_map(|line| line.parse::<f64>().ok())
+        .sum::<f64>()
+        / 1e9)
+}
+
+/// Rates differ from run to run by more than the cost, so this reads the processor time. It includes the agent's own queries.
+pub fn measure(program: &Path) -> Result<(), LabError> {
+    let lab = Site::restore(
+        &Site::hosts("bench-activity"),
+        program,
+        Services::Database,
+        1000,
+    )?;
+    let site = Site::open(&lab, program)?;
+    sysbench::provide_certificates(&site)?;
+    let [writer, _] = load::gather(&lab)?;
+    let client = |threads, words: &[&str]| {
+        run(site
+            .workstation
+            .command(sysbench::words((VIRTUAL_ADDRESS, 3306), true, threads))
+            .args(words))
+    };
+    client(4, &["prepare"])?;
+    for threads in [8, 128] {
+        let before = seconds(writer)?;
+        let rate = sysbench::rate(&client(threads, &[&format!("--time={SECONDS}"), "run"])?)?;
+        println!(
+            "{}",
+            json!({"threads": threads, "per_s": rate, "percent_of_one_core": 100.0 * (seconds(writer)? - before) / f64::from(SECONDS)})
+        );
+    }
+    Ok(())
+}

@@ -1,0 +1,107 @@
+//! Lets the sessions of the local writer end before its role or its address moves. [`quorate_galera::drain`] decides.
+
+use std::net::IpAddr;
+use std::path::PathBuf;
+use std::time::{Duration, Instant};
+
+use quorate_galera::drain::{self, Client};
+
+use super::call::{remove_file, run_file, write_file};
+use super::sessions;
+use super::sql::{Database, SqlError};
+
+const POLL_EVERY: Duration = Duration::from_millis(10);
+/// The server renews its list of transactions only if that has not been read for 100 ms.
+const TRANSACTIONS_CACHED: Duration = Duration::from_millis(110);
+const STATEMENT_LIMIT: Duration = Duration::from_secs(1);
+const CLIENTS: &str = "SELECT id, LEFT(host, LENGTH(host) - LOCATE(':', REVERSE(host))), IF(command = 'Sleep', FLOOR(time_ms), ''), \
+    info LIKE 'SELECT /* quorate connect */%' FROM information_schema.processlist WHERE host LIKE '%:%'";
+
+/// The process list does not say when a session began, but their numbers rise. This has the numbers at the last two monitors.
+fn marks_file(galera: &str) -> PathBuf {
+    run_file(galera, "session-marks")
+}
+
+fn marks(galera: &str) -> Vec<u64> {
+    std::fs::read_to_string(marks_file(galera))
+        .unwrap_or_default()
+        .split(' ')
+        .filter_map(|word| word.parse().ok())
+        .collect()
+}
+
+/// Notes which sessions exist by now.
+pub fn mark(galera: &str, database: &mut Database) {
+    if let Ok(rows) = database.query("SELECT CONNECTION_ID()", STATEMENT_LIMIT) {
+        let earlier = String::from_iter(marks(galera).last().map(|mark| format!("{mark} ")));
+        let _ = write_file(&marks_file(galera), earlier + &rows.concat().concat());
+    }
+}
+
+pub fn forget_marks(galera: &str) {
+    let _ = remove_file(&marks_file(galera));
+}
+
+/// New sessions must be held back meanwhile. Those from `ignored` are neither closed nor waited for, unless they are a connector's.
+pub fn drain(
+    galera: &str,
+    database: &mut Database,
+    patience: Duration,
+    ignored: &[IpAddr],
+) -> Result<(), SqlError> {
+    let (began, old_until) = (
+        Instant::now(),
+        marks(galera).first().copied().unwrap_or(u64::MAX),
+    );
+    let mut transactions_read: Option<Instant> = None;
+    let client = |row: Vec<String>| {
+        let [id, address, idle_ms, is_connector] = <[String; 4]>::try_from(row).ok()?;
+        let (id, is_connector) = (id.parse().ok()?, is_connector == "1");
+        let is_ignored = !is_connector
+            && address
+                .parse()
+                .is_ok_and(|address: IpAddr| ignored.contains(&address));
+        (!is_ignored).then(|| Client {
+            id,
+            address,
+            idle: idle_ms.parse().ok().map(Duration::from_millis),
+            is_new: id > old_until,
+            is_connector,
+        })
+    };
+    loop {
+        let clients = Vec::from_iter(
+            database
+                .query(CLIENTS, STATEMENT_LIMIT)?
+                .into_iter()
+                .filter_map(client),
+        );
+        let mut round = drain::round(&clients, began.elapsed(), patience);
+        for id in round.connectors {
+            // It may have left meanwhile.
+            let _ = database.query(&format!("KILL QUERY {id}"), STATEMENT_LIMIT);
+        }
+        if !round.unused.is_empty()
+            && transactions_read.is_none_or(|at| at.elapsed() >= TRANSACTIONS_CACHED)
+        {
+            let open = database
+                .query(
+                    "SELECT trx_mysql_thread_id FROM information_schema.innodb_trx",
+                    STATEMENT_LIMIT,
+                )?
+                .concat();
+            transactions_read = Some(Instant::now());
+            round.late.extend(
+                round
+                    .unused
+                    .into_iter()
+                    .filter(|id| !open.contains(&id.to_string())),
+            );
+        }
+        sessions::close(database, round.late, STATEMENT_LIMIT)?;
+        if round.is_last {
+            return Ok(());
+        }
+        std::thread::sleep(POLL_EVERY);
+    }
+}
