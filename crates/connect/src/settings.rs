@@ -158,7 +158,7 @@ fn listen(text: &str, allows_remote: bool) -> Result<Listen, Invalid> {
         Ok(address) if address.ip().is_loopback() || allows_remote => Ok(Listen::Tcp(address)),
         Ok(_) => Err(invalid(
             format!(
-                "`listen` has {text}, which other hosts can reach, and clients of the connector have no TLS"
+                "`listen` has {text}, which other hosts can reach, and clients of the connector need not use TLS"
             ),
             "use 127.0.0.1 or a socket; for containers on this host, add allow_remote = true",
         )),
