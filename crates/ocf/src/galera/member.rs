@@ -54,9 +54,11 @@ fn run(supervisor: &mut Supervisor<'_>) -> Outcome<Infallible> {
         let keeper = RecordKeeper::new(&cluster, &supervisor.own.name, &launch, &position);
         let restart = Running::new(supervisor, keeper)?.attend()?;
         supervisor.note(&format!("{}; restarting it.", restart.reason));
-        supervisor.own.record.phase = Phase::NonPrimary;
-        let _ = supervisor.publish_idle();
-        if !restart.patience.is_zero() {
+        if restart.patience.is_zero() {
+            supervisor.kill();
+        } else {
+            supervisor.own.record.phase = Phase::NonPrimary;
+            let _ = supervisor.publish_idle();
             super::clear_for_shutdown(call, restart.patience);
         }
         supervisor.terminate(restart.patience)?;

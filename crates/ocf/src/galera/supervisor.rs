@@ -205,6 +205,13 @@ impl<'c> Supervisor<'c> {
         self.idle_until(|_| (Instant::now() >= end).then_some(()))
     }
 
+    /// Kills the process, and tells the others, who then evict the member. It does not wait for the exit.
+    pub fn kill(&mut self) {
+        self.process().into_iter().for_each(server::kill);
+        (self.own.record.phase, self.own.record.problem) = (Phase::Stopped, None);
+        let _ = self.publish_idle();
+    }
+
     /// Kills the process, reports the failure, and returns when the process has exited. With a disk that hangs, that can take for ever.
     pub fn fail(&mut self, reason: &str) -> Outcome {
         let ending = match self.served_at.take() {
@@ -213,11 +220,7 @@ impl<'c> Supervisor<'c> {
             Some(at) => Ending::After(millis(at.elapsed())),
         };
         self.retries = self.retries.after(ending, reason);
-        let killed = self.child.map(|(process, _)| process);
-        killed.into_iter().for_each(server::kill);
-        // The others evict the member when they read this.
-        (self.own.record.phase, self.own.record.problem) = (Phase::Stopped, None);
-        let _ = self.publish_idle();
+        self.kill();
         self.note(reason).wait(TICK);
         // This ends with the error by which `wait` reports the exit.
         let _ = self.idle_until(|it| it.child.is_none().then_some(()));
