@@ -31,7 +31,7 @@ use crate::api::event::{KILLED_WITHIN_MS, LogLevel};
 use crate::api::message::{Message, Order};
 use crate::api::plan::{PlanId, Scheduler, Use};
 use crate::api::reason::{FenceCause, LogLine, NodeEvent, Trigger, Wait};
-use crate::base::ids::{Incarnation, LogIndex, Millis, NodeName, Session, Term};
+use crate::base::ids::{Incarnation, Millis, NodeName, Session, Term};
 use crate::base::invariants::{Checked, require};
 use crate::manager::orders;
 use crate::manager::outbox::{Outbox, Purpose, To};
@@ -90,8 +90,8 @@ pub struct Controller {
     dirty: Option<String>,
     /// Not before this time.
     not_before: Millis,
-    /// When, and at which state, a new plan could not take over what still ran.
-    takeover_failed: Option<(Millis, LogIndex)>,
+    /// The last time that a new plan could not take over what still ran.
+    takeover_failed: Option<takeover::Attempt>,
     streak: u32,
     /// How often each action failed since all was settled, by node and key.
     failures: BTreeMap<(NodeName, String), u32>,
@@ -350,12 +350,12 @@ impl Controller {
 
     /// No transition runs, or a void one of which a new plan might take over what it began.
     fn may_replace(&self, world: &World<'_>) -> bool {
-        let is_new = self.takeover_failed.is_none_or(|(at, applied)| {
-            applied != world.state.applied && world.now.mono.since(at) >= RETRY_MS
-        });
-        self.runner
-            .as_ref()
-            .is_none_or(|runner| is_new && takeover::candidates(runner).is_some())
+        self.runner.as_ref().is_none_or(|runner| {
+            let is_due = |last: takeover::Attempt| {
+                last.is_outdated_by(takeover::Attempt::new(runner.awaited().count(), world))
+            };
+            self.takeover_failed.is_none_or(is_due) && takeover::candidates(runner).is_some()
+        })
     }
 
     fn options(world: &World<'_>) -> Options {
@@ -414,7 +414,7 @@ impl Controller {
         }
         self.plans.used();
         let Some(taken) = taken else {
-            self.takeover_failed = Some((world.now.mono, world.state.applied));
+            self.takeover_failed = Some(takeover::Attempt::new(running.len(), world));
             return;
         };
         self.end_transition(world, out);

@@ -13,7 +13,7 @@ use std::borrow::Cow;
 use quorate_scheduler::plan::{Action, ActionId, ActionKind, Plan};
 
 use crate::api::report::{FailureWeight, Report};
-use crate::base::ids::{NodeName, Session, Term};
+use crate::base::ids::{LogIndex, Millis, NodeName, Session, Term};
 use crate::manager::orders;
 use crate::manager::orders::{meta_of, primitive_of};
 use crate::manager::runner::{Runner, Step};
@@ -21,6 +21,33 @@ use crate::manager::world::World;
 use crate::state::ClusterState;
 use crate::state::apply::record_history;
 use crate::state::facts;
+
+/// The circumstances of an attempt to take over.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Attempt {
+    at: Millis,
+    applied: LogIndex,
+    /// How many actions ran.
+    running: usize,
+}
+
+impl Attempt {
+    pub(super) fn new(running: usize, world: &World<'_>) -> Self {
+        Self {
+            at: world.now.mono,
+            applied: world.state.applied,
+            running,
+        }
+    }
+
+    /// Whether this failed attempt is repeated now. The action that was in the way may have ended, and a failover may wait behind it.
+    /// Each attempt costs a plan, so it takes either a pause or the end of a quarter of the actions.
+    pub(super) fn is_outdated_by(self, now: Self) -> bool {
+        now.applied != self.applied
+            && (now.at.since(self.at) >= super::RETRY_MS
+                || now.running < self.running && 4 * now.running <= 3 * self.running)
+    }
+}
 
 /// A running action and where the new plan has it.
 pub(super) struct Taken {
@@ -327,11 +354,25 @@ mod tests {
         }
     }
 
+    #[test]
+    fn a_failed_takeover_is_repeated_without_a_pause_when_actions_have_ended() {
+        let attempt = |at_ms, applied, running| Attempt {
+            at: Millis(at_ms),
+            applied: LogIndex(applied),
+            running,
+        };
+        assert!(attempt(0, 1, 3).is_outdated_by(attempt(20, 2, 2)));
+        assert!(!attempt(0, 1, 3).is_outdated_by(attempt(20, 2, 3)));
+        assert!(!attempt(0, 1, 100).is_outdated_by(attempt(20, 2, 99)));
+        assert!(attempt(0, 1, 100).is_outdated_by(attempt(300, 2, 99)));
+        assert!(!attempt(0, 1, 3).is_outdated_by(attempt(300, 1, 3)));
+    }
+
     /// A transition that has begun its first action.
     fn begun(first: Action) -> (Runner, [ActionId; 1]) {
         let mut runner = Runner::new(1, Term(1), plan(vec![first]), String::new());
         let id = ActionId(0);
-        let sent = crate::base::ids::Millis(0);
+        let sent = Millis(0);
         runner.set(
             id,
             Step::Dispatched {
