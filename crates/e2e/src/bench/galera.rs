@@ -25,7 +25,13 @@ const SCENARIOS: [&str; 5] = [
     "switchover",
 ];
 /// Those whose peer is keepalived.
-const HARDWARE: [&str; 3] = ["power-cord", "frozen-slow-bmc", "service-cable"];
+const HARDWARE: [&str; 5] = [
+    "power-cord",
+    "frozen-slow-bmc",
+    "service-cable",
+    "lossy-link",
+    "large-packets-lost",
+];
 
 /// Outages of Galera's clients.
 #[derive(Debug, Args)]
@@ -33,6 +39,9 @@ pub struct Galera {
     /// In turns with Pacemaker and Corosync on the same hosts, with the same detection time; for the hardware faults, with keepalived.
     #[arg(long)]
     peer: bool,
+    /// Only the cases that keepalived can run, `server-killed` among them. The only peer is tuned keepalived.
+    #[arg(long, conflicts_with = "short_timers")]
+    tuned: bool,
     /// Print JSON; progress goes to standard error.
     #[arg(long)]
     json: bool,
@@ -89,14 +98,21 @@ impl Galera {
                 );
             });
         };
-        let cases = self.cases(SiteKind::Database, &HARDWARE)?;
+        let killed = self.tuned.then_some("server-killed");
+        let names = Vec::from_iter(HARDWARE.into_iter().chain(killed));
+        let cases = self.cases(SiteKind::Database, &names)?;
         let cases = Vec::from_iter(cases.iter().cycle().take(cases.len() * self.runs));
         for side in [
             ("quorate", None),
             ("keepalived-tuned", Some(Timers::Tuned(self.detection_ms))),
             ("keepalived", Some(Timers::Default)),
         ] {
-            if !cases.is_empty() && (self.peer || side.1.is_none()) {
+            let is_chosen = match side.1 {
+                None => true,
+                Some(Timers::Tuned(_)) => self.peer,
+                Some(Timers::Default) => self.peer && !self.tuned,
+            };
+            if is_chosen && !cases.is_empty() {
                 note(
                     side.0,
                     hardware::measure(&request(SiteKind::Database)?, side, &cases, &mut samples),
@@ -109,7 +125,7 @@ impl Galera {
         ];
         for &(side, site) in (0..self.runs).flat_map(|_| &sides[..=usize::from(self.peer)]) {
             let cases = self.cases(site, &SCENARIOS)?;
-            if !cases.is_empty() {
+            if !cases.is_empty() && !self.tuned {
                 site.plan().install(self.peer)?;
                 let request = Request {
                     hosts: Hosts::New,
@@ -154,7 +170,7 @@ impl Galera {
     fn print(&self, samples: &Samples) {
         let mut rows = Vec::<Value>::new();
         let mut table = format!(
-            "{:<16} {:<16} {:>7} {:>7} {:>7} {:>10}",
+            "{:<18} {:<16} {:>7} {:>7} {:>7} {:>10}",
             "case", "", "min s", "median", "max", "rows lost"
         );
         for ((name, side), Sample { outages, lost_rows }) in samples {
@@ -162,7 +178,7 @@ impl Galera {
                 .map(|pick| outages.iter().copied().reduce(pick).unwrap_or_default());
             let middle = median(outages.clone()).unwrap_or_default();
             table += &format!(
-                "\n{name:<16} {side:<16} {least:>7.2} {middle:>7.2} {most:>7.2} {lost_rows:>10}"
+                "\n{name:<18} {side:<16} {least:>7.2} {middle:>7.2} {most:>7.2} {lost_rows:>10}"
             );
             rows.push(json!({"name": name, "side": side, "min_s": least, "median_s": middle, "max_s": most, "lost_rows": lost_rows, "runs": outages.len()}));
         }

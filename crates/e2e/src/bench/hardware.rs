@@ -16,6 +16,8 @@ use crate::{Case, Fault, Workstation, saved};
 const PATIENCE: Duration = Duration::from_secs(120);
 const STEADY: Duration = Duration::from_secs(2);
 const GAP_MAX: Duration = Duration::from_millis(500);
+/// For how long a bad link is watched. Clients may never be served steadily over it.
+const BAD_LINK_WATCH: Duration = Duration::from_secs(15);
 
 /// Injects the cases' faults into the host that has the address and the writer, on one side: Quorate, or keepalived with these timers.
 pub(super) fn measure(
@@ -49,15 +51,32 @@ pub(super) fn measure(
         let holder = settle(&lab, peer.is_none())?;
         wait_served()?;
         lab.slow_boots()?;
+        let is_bad_link = case
+            .faults()
+            .any(|(_, fault)| matches!(fault, Fault::Lossy(..) | Fault::DropLarge(..)));
+        // A TLS handshake needs full-sized packets, and one small row does not.
+        client.use_short_sessions(is_bad_link);
         let began = Instant::now();
         case.faults()
             .try_for_each(|(_, fault)| fault.inject(holder))?;
-        std::thread::sleep(STEADY);
-        wait_served()?;
-        let outage_s = client.longest_outage(began).length().as_secs_f64();
+        let outage = if is_bad_link {
+            std::thread::sleep(BAD_LINK_WATCH);
+            let gaps = client.gaps_since(began).into_iter();
+            let last = gaps.rev().find(|gap| gap.length() > GAP_MAX);
+            last.map_or(Duration::ZERO, |gap| gap.first_success - began)
+        } else {
+            std::thread::sleep(STEADY);
+            wait_served()?;
+            client.longest_outage(began).length()
+        };
+        let outage_s = outage.as_secs_f64();
         eprintln!("  {side}, {}: {outage_s:.2} s", case.name);
         let sample = samples.entry((case.name.clone(), side)).or_default();
         sample.outages.push(outage_s);
+        if is_bad_link {
+            lab.heal()?;
+            wait_served()?;
+        }
         sample.lost_rows = client.lost_rows()?.len();
         match peer {
             None => until("the BMC has acted", PATIENCE, 200, || {
