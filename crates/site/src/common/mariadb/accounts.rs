@@ -6,6 +6,7 @@ use quorate_mariadb::account::hash;
 use quorate_probe::ACCOUNT;
 
 use super::access::{self, Access};
+use super::account_hosts::shadows;
 use super::{CHECK_USER, ROOT_SECRET, log, secret_of, sql};
 use crate::Result;
 use crate::common::watch;
@@ -146,9 +147,21 @@ fn statements(run: &Run<'_>, inventory: &str, passwords: Passwords) -> Vec<(Stri
             .flat_map(|it| run.site.databases_of(it)),
     );
     let (services, sources) = (declared.keys(), sources(run.site));
+    // An account for a former source stays in use as long as the server chooses it for a permitted client.
+    let sources_of = |user: &str| {
+        let prefix = format!("'{user}'@'");
+        let present = accounts
+            .keys()
+            .filter_map(|account| account.strip_prefix(&prefix)?.strip_suffix('\''));
+        let chosen = present.filter(|host| {
+            sources.iter().all(|source| source != host)
+                && sources.iter().any(|source| shadows(host, source))
+        });
+        Vec::from_iter(sources.iter().map(String::as_str).chain(chosen))
+    };
     for (service, source) in services
         .clone()
-        .flat_map(|it| sources.iter().map(move |from| (it, from)))
+        .flat_map(|it| sources_of(it).into_iter().map(move |from| (it, from)))
     {
         let account = format!("'{service}'@'{source}'");
         let (present, mut wanted) = (
@@ -249,7 +262,8 @@ fn statements(run: &Run<'_>, inventory: &str, passwords: Passwords) -> Vec<(Stri
         format!("CREATE DATABASE IF NOT EXISTS {ACCOUNT}; CREATE TABLE {ACCOUNT}.probe (id BIGINT UNSIGNED PRIMARY KEY) ENGINE = InnoDB")
     }));
     let password = hash(run.secrets.get(watch::PASSWORD_SECRET));
-    for account in sources.iter().map(|it| format!("'{ACCOUNT}'@'{it}'")) {
+    for source in sources_of(ACCOUNT) {
+        let account = format!("'{ACCOUNT}'@'{source}'");
         if !hashes(&account).contains(&password)
             || is_locked(&account)
             || !has(["probe", &account, ACCOUNT])
@@ -266,6 +280,7 @@ fn statements(run: &Run<'_>, inventory: &str, passwords: Passwords) -> Vec<(Stri
     // They are not dropped, because triggers and views run as the account that has created them.
     let limits = run.site.security.is_some() && passwords != Passwords::AlsoOld;
     for service in services.filter(|_| limits) {
+        let sources = sources_of(service);
         let is_other = |account: &&&str| {
             let source = account.strip_prefix(&format!("'{service}'@"));
             source.is_some_and(|it| sources.iter().all(|own| it != format!("'{own}'")))
@@ -355,6 +370,20 @@ mod tests {
         assert!(first.contains("CREATE USER 'nova'@'10.0.0.1'") && second.contains(&old));
         let last = sql(Passwords::RemoveOld).pop().unwrap();
         assert_eq!(last, "ALTER USER 'nova'@'%' ACCOUNT LOCK");
+    }
+
+    #[test]
+    fn an_account_within_a_permitted_network_is_not_locked() {
+        let (inputs, hosts) = (inputs(&example()), Scripted::default());
+        let inventory = "account\t'nova'@'10.0.5.7'\t{}\naccount\t'nova'@'10.0.6.7'\t{}\n";
+        let all = statements(&hosts.run(&inputs), inventory, Passwords::RemoveOld);
+        let locks = all.iter().filter(|(what, _)| what.starts_with("lock"));
+        assert_eq!(
+            Vec::from_iter(locks.map(|(what, _)| what)),
+            ["lock 'nova'@'10.0.6.7'"]
+        );
+        let sets_password = "ALTER USER 'nova'@'10.0.5.7' IDENTIFIED";
+        assert!(all.iter().any(|(_, sql)| sql.starts_with(sets_password)));
     }
 
     /// The expected value is the example of `PASSWORD()` in MariaDB's manual.

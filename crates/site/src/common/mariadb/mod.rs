@@ -1,6 +1,7 @@
 //! What Galera and the database on shared disks have in common: paths, server options, databases and accounts.
 
 pub mod access;
+pub mod account_hosts;
 pub mod accounts;
 pub mod reachable;
 pub mod time_zones;

@@ -6,6 +6,7 @@ use std::net::IpAddr;
 use quorate_mariadb::statement::quoted;
 
 use crate::Result;
+use crate::common::mariadb::account_hosts::{matches, precedence};
 use crate::common::mariadb::accounts::{self, Passwords};
 use crate::common::mariadb::{self, sql};
 use crate::common::security::addresses;
@@ -81,26 +82,6 @@ struct Missing {
     to: String,
 }
 
-/// Whether an account's host matches an address. It is an address, a network with its mask, or a pattern.
-fn matches(host: &str, address: IpAddr) -> bool {
-    fn like(pattern: &[u8], text: &[u8]) -> bool {
-        match (pattern, text) {
-            ([b'%', rest @ ..], _) => (0..=text.len()).any(|at| like(rest, &text[at..])),
-            ([one, rest @ ..], [other, more @ ..]) => {
-                (*one == b'_' || one == other) && like(rest, more)
-            }
-            _ => pattern.is_empty() && text.is_empty(),
-        }
-    }
-    let number = |text: &str| text.parse::<std::net::Ipv4Addr>().ok().map(u32::from);
-    match (host.split_once('/'), address) {
-        (Some((base, mask)), IpAddr::V4(address)) => number(base)
-            .zip(number(mask))
-            .is_some_and(|(base, mask)| u32::from(address) & mask == base),
-        _ => like(host.as_bytes(), address.to_string().as_bytes()),
-    }
-}
-
 /// `hosts` has the hosts of each user's accounts.
 fn missing(
     hosts: &BTreeMap<String, BTreeSet<String>>,
@@ -109,11 +90,10 @@ fn missing(
 ) -> Vec<Missing> {
     let mut all = Vec::new();
     for (user, hosts) in hosts {
-        // As the server chooses: without a wildcard first, and then the longer pattern.
         let used = hosts
             .iter()
             .filter(|host| proxies.iter().any(|proxy| matches(host, *proxy)))
-            .max_by_key(|host| (!host.contains(['%', '_']), host.len()));
+            .max_by_key(|host| precedence(host));
         let Some(from) = used.filter(|host| *host != "%") else {
             continue;
         };
