@@ -34,6 +34,9 @@ pub struct Settings {
     pub renewal: Option<PathBuf>,
     /// The settings of the backups, on a host with binary logs.
     pub log_guard: Option<PathBuf>,
+    /// Units that must run here, and that the cluster does not manage.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub units: Vec<String>,
     /// This host may have no way to the clients' addresses. A probe of those counts only once it has been answered.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_outsider: bool,

@@ -137,6 +137,7 @@ codes! {
         BackendDown = "backend-down", Symptom, "An instance answers on its own host, and has failed an HAProxy's check for 20 s";
         TrackerHearsNothing = "tracker-hears-nothing", Symptom, "The connection tracker gets nothing from the holder of the address, as behind a second firewall";
         FirewallOpen = "firewall-open", Separate, "The rules cannot be loaded, or their unit is disabled";
+        UnitStopped = "unit-stopped", Separate, "A unit of the site that systemd runs without the cluster is stopped, such as the backups' store";
         SettingsInvalid = "settings-invalid", Separate, "`node.toml` is missing or invalid, so the next start of the daemon would fail. `quorate check /etc/quorate/node.toml` shows the mistake";
         FileChanged = "file-changed", Separate, "A file that `up` has written was edited or removed. `up` writes it again, and keeps a copy of the edit";
         ClockOffset = "clock-offset", Separate, "A host's clock differs from the median by more than 10 s";

@@ -116,6 +116,18 @@ pub fn firewall(board: &Board, own: &Firewall, loaded: &mut Option<String>) -> V
     )
 }
 
+/// A unit that waits for its start, as during a boot or a restart, has a job and is not reported.
+pub fn stopped_units(units: &[String]) -> Vec<Condition> {
+    let is_stopped = |unit: &&String| {
+        output(["systemctl", "show", "--property=ActiveState,Job", unit]).is_ok_and(|shown| {
+            let has = |wanted| shown.lines().any(|line| line == wanted);
+            has("Job=") && (has("ActiveState=inactive") || has("ActiveState=failed"))
+        })
+    };
+    let stopped = units.iter().filter(is_stopped);
+    Vec::from_iter(stopped.map(|unit| condition(ConditionKind::UnitStopped, unit, "")))
+}
+
 pub fn entries(directory: &Path) -> impl Iterator<Item = PathBuf> + use<> {
     let all = fs::read_dir(directory).into_iter().flatten().flatten();
     all.map(|entry| entry.path())

@@ -109,6 +109,9 @@ pub fn run(settings: Settings, context: &Context) -> String {
             Ok(host::firewall(board, own, &mut loaded))
         });
     }
+    board.task("units", seconds(10), move || {
+        Ok(host::stopped_units(&settings.units))
+    });
     if let Some(own) = &settings.notify {
         notify::start(board, own);
     }

@@ -272,6 +272,9 @@ pub enum ConditionKind {
     /// An instance answers, but has not rejoined the others after a partition. The subject is its host, and the detail its service.
     #[n(14)]
     SplitOff,
+    /// The unit in the subject, which systemd runs without the cluster, is stopped. Since protocol version 4.
+    #[n(15)]
+    UnitStopped,
 }
 
 /// A measurement.
@@ -449,6 +452,8 @@ impl HostReport {
     /// Drops what only protocol version 4 can store.
     pub fn limit_to_third_level(&mut self) {
         (self.network, self.withdrawal, self.database) = (None, None, None);
+        self.conditions
+            .retain(|condition| condition.kind != ConditionKind::UnitStopped);
         for service in &mut self.services {
             service.at_entrances = None;
         }

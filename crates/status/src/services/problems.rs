@@ -251,6 +251,7 @@ fn of_condition(
         ConditionKind::FileChanged => (Code::FileChanged, format!("{subject} was {detail} after the site's set-up, so a service may not start again"), fix!("put what you need into the site file, and run {}", Repair "quorate up")),
         ConditionKind::DataMissing => (Code::DataMissing, format!("the data of {subject} is missing from {detail}, so it will not be started there"), fix!("if a file system is not mounted, mount it; otherwise run {}, which copies the data from the other hosts", Repair "quorate up")),
         ConditionKind::SettingsInvalid => (Code::SettingsInvalid, format!("{subject} is missing or invalid, so the daemon would not start again"), fix!("correct it, or return to the settings in use with {}", Repair "{copy}" on host)),
+        ConditionKind::UnitStopped => (Code::UnitStopped, format!("its unit {subject} is stopped, and the cluster does not start it"), fix!("run {}; {} has the cause", Repair "systemctl start {subject}" on host, Inspect "journalctl -u {subject}" on host)),
         ConditionKind::FirewallOpen => (Code::FirewallOpen, format!("the site's firewall is not in effect: {detail}"), fix!("run {}", Repair "quorate up")),
         ConditionKind::DiskFull => (Code::DiskNearlyFull, format!("the file system of {subject} has {detail}"), fix!("free space on {host}")),
         ConditionKind::TrackerDeaf => (Code::TrackerHearsNothing, format!("its connection tracker hears nothing from {subject}, so clients would wait for their own timeouts after a failover"), fix!("open UDP port 5409 from {subject} to {host}")),

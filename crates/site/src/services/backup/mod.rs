@@ -183,8 +183,10 @@ impl Service for Backup<'_> {
         all.log_guard = database_hosts(site)
             .contains(&host)
             .then(|| CONFIG_FILE.into());
-        all.disks
-            .extend((self.0.host(site) == Some(host)).then(|| self.0.destination.clone().into()));
+        if self.0.host(site) == Some(host) {
+            all.disks.push(self.0.destination.clone().into());
+            all.units.push(STORE.to_owned());
+        }
     }
 
     fn resources(&self, site: &Site, _: &Secrets) -> String {
