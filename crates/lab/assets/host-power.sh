@@ -123,7 +123,10 @@ boot() {
 	while :; do
 		log "boot"
 		mount -o loop "$DISK" "$dir/disk" || exit 1
+		# An overlay becomes read-only if it cannot create its work directory, so a full disk must have room for that.
+		rm -f "$dir/disk/reserve" && sync -f "$dir/disk"
 		mount -t overlay overlay -o "lowerdir=${ROOT:-/},upperdir=$dir/disk/upper,workdir=$dir/disk/work" "$dir/root" || exit 1
+		fallocate -l 256K "$dir/disk/reserve" 2>/dev/null || true
 		# Its own path to the shared image, so that its device can be told from the other hosts'.
 		shared=$(losetup --find --show "$SHARED") || exit 1
 		# A device node of the host's own, not a bind mount: the Filesystem agent unmounts whatever is mounted
