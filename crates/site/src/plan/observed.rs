@@ -111,6 +111,13 @@ impl Observed {
         !self.absent.contains(host) && !self.drained.contains_key(host)
     }
 
+    /// Whether a host is a member, and has that member's state. Any other host of the site must join before its daemon can run.
+    pub fn is_member(&self, host: &str) -> bool {
+        self.enrolled.contains(host)
+            && self.members.contains_key(host)
+            && !self.copies.contains_key(host)
+    }
+
     /// The changed keys.
     pub fn changed(&self) -> impl Iterator<Item = &str> {
         self.difference

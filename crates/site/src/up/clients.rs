@@ -44,7 +44,7 @@ impl Round<'_> {
         let hosts = run
             .names(|role| role != Role::Witness)
             .into_iter()
-            .filter(|it| seen.enrolled.contains(*it) && seen.members.contains_key(*it));
+            .filter(|it| seen.is_member(it));
         let (tiebreakers, servers): (Vec<_>, Vec<_>) =
             hosts.partition(|host| run.site.hosts[*host].role.is_witness());
         let Some(first) = servers

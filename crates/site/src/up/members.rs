@@ -113,9 +113,7 @@ pub fn form<'a>(run: &'a Run<'a>, lead: &'a Facts) -> Steps<'a> {
         &init.then(lengthen.clone()),
     );
     let mut members = run.all_hosts();
-    members.retain(|it| {
-        *it == lead.name || run.seen.enrolled.contains(*it) && run.seen.members.contains_key(*it)
-    });
+    members.retain(|it| *it == lead.name || run.seen.is_member(it));
     let has_resources = lengthen != Script::default();
     let script = daemon().request().then(lengthen);
     let lengthen = on_each(members.clone(), |host| {

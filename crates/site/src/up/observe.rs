@@ -85,11 +85,9 @@ pub fn cluster(
     if site.kind().has_services() {
         note_stopped(run, &status, &mut seen)?;
     }
-    let servers = enrolled.iter().filter(|it| {
-        !site.hosts[**it].role.is_witness()
-            && seen.members.contains_key(**it)
-            && !seen.copies.contains_key(**it)
-    });
+    let servers = enrolled
+        .iter()
+        .filter(|it| !site.hosts[**it].role.is_witness() && seen.is_member(it));
     let has_data = |host: &str| {
         seen.replicas
             .get(galera::RESOURCE)
