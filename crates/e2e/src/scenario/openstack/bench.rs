@@ -58,7 +58,10 @@ pub fn planned_work(program: &Path) -> Result<usize, LabError> {
             .filter_map(|it| load.servers().remove(*it))
             .sum::<usize>()
     };
-    println!("{}", json!({"mib": memory(&lab)}));
+    println!(
+        "{}",
+        json!({"mib": memory(&lab), "errors_before": load.setup_errors()})
+    );
     let mut failed = 0;
     for (step, line) in [
         ("nothing", "sleep 10".to_owned()),

@@ -206,6 +206,13 @@ impl Load {
         self.record().servers.clone()
     }
 
+    /// Why clients could not begin, and why servers have ended in ERROR.
+    pub fn setup_errors(&self) -> Vec<String> {
+        let record = self.record();
+        let attempts = record.clients("setup").flatten();
+        attempts.filter_map(|it| it.error.clone()).collect()
+    }
+
     /// Fails unless every client has succeeded since then: several times, or once for servers.
     pub fn served_since(&self, since: Instant) -> Result<(), String> {
         let record = self.record();
