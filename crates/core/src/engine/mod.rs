@@ -145,7 +145,7 @@ pub struct Engine {
 
     reported: Reported,
     refusals: BTreeMap<NodeName, (Refusal, Millis)>,
-    /// The members whose latest probe came from an old copy of their disk.
+    /// The members that have probed from an old copy of their disk, and have not answered since.
     stale_peers: std::collections::BTreeSet<NodeName>,
     /// What speaks against leading alone.
     alone: Alone,

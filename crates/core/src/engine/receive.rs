@@ -62,7 +62,10 @@ impl Engine {
                 if !matches!(frame.body, Body::Probe(_)) {
                     self.refusals.remove(from);
                 }
-                self.stale_peers.remove(from);
+                // After a restart, an old copy's probes have a later number and pass. But it has removed itself, and never answers.
+                if matches!(frame.body, Body::Answer(_)) {
+                    self.stale_peers.remove(from);
+                }
                 self.take(from, link, frame);
             }
             Standing::Refused(refusal) => {

@@ -134,6 +134,29 @@ fn an_old_disk_of_a_pair_loses_nothing() {
     }
 }
 
+/// The others fence a node that they refuse, so it soon starts again.
+#[test]
+fn an_old_disk_is_still_named_after_its_next_boot() {
+    let mut cluster = Cluster::started(3, 905);
+    let leader = cluster.wait_leader();
+    let reverted = names(3).into_iter().find(|name| *name != leader).unwrap();
+    let reboot = |cluster: &mut Cluster| {
+        cluster.stop(&reverted);
+        cluster.power_on(&reverted);
+        cluster.run(3_000);
+    };
+    let image = cluster.nodes[&reverted].disk.clone();
+    reboot(&mut cluster);
+    assert!(!cluster.engine(&leader.0).is_stale(&reverted));
+
+    cluster.stop(&reverted);
+    comes_back_with(&mut cluster, &reverted, &image);
+    cluster.run(3_000);
+    assert!(cluster.engine(&leader.0).is_stale(&reverted));
+    reboot(&mut cluster);
+    assert!(cluster.engine(&leader.0).is_stale(&reverted));
+}
+
 /// Both vote, and there is an image of the first one's disk from the time when it was the only voter.
 fn once_alone(seed: u64) -> (Cluster, NodeName, NodeName, Saved) {
     let (mut cluster, first, second) = pair(seed);
