@@ -7,11 +7,11 @@ use serde::Serialize;
 /// What to do. Build it with [`fix!`](crate::fix!), so that the text and the commands agree.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct Fix {
+    /// The commands that the advice names, in its order.
+    pub commands: Vec<Command>,
     /// The advice. It is empty if there is none.
     #[serde(rename = "way_out")]
     pub text: String,
-    /// The commands that the advice names, in its order.
-    pub commands: Vec<Command>,
 }
 
 /// A command that an operator can run as it stands.

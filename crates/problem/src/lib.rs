@@ -19,17 +19,17 @@ pub struct Problem {
     pub subject: Subject,
     /// Which problem it is.
     pub code: Code,
-    /// The facts and their consequence, for people.
-    pub why: String,
-    /// What to do.
-    #[serde(flatten)]
-    pub fix: Fix,
     /// How urgent it is.
     pub severity: Severity,
     /// The node that has it, if it is one.
     pub node: Option<String>,
     /// The position of the problem that causes this one, in the same list.
     pub caused_by: Option<usize>,
+    /// The facts and their consequence, for people.
+    pub why: String,
+    /// What to do. Scripts written for 1.1 find its text in the last key of the JSON.
+    #[serde(flatten)]
+    pub fix: Fix,
 }
 
 /// What has a problem.
@@ -211,6 +211,8 @@ mod tests {
                 "severity": "warning", "node": "c2", "caused_by": null,
             })
         );
+        let text = serde_json::to_string(&problem).unwrap();
+        assert!(text.ends_with(r#""way_out":"run `systemctl restart quorate-watch` on c2"}"#));
     }
 
     #[test]
