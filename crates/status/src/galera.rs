@@ -72,6 +72,9 @@ pub struct MemberLine {
     pub load: Option<Load>,
     /// Its part in a lasting flow control, if it is a server that runs.
     pub flow_control: Option<FlowControl>,
+    /// Whether it is a server that could be the writer, at once or when it has caught up.
+    #[serde(skip)]
+    pub can_write: bool,
 }
 
 named! {
@@ -142,7 +145,9 @@ impl Galera {
             let position = recovered.or(member.record.position.as_ref());
             let is_serving = phase.is_serving() && index < cluster.servers.len();
             let has = |kind| member.health.find(kind).is_some();
+            let impairment = member.health.impairment();
             MemberLine {
+                can_write: is_serving && impairment.is_none_or(|it| it.kind == Kind::Behind),
                 load: roster.load(state, &member.name).filter(|_| is_serving),
                 flow_control: is_serving.then(|| {
                     match (has(Kind::FlowControl), has(Kind::Throttled)) {

@@ -269,7 +269,8 @@ fn galera_spare(galera: &Galera, reports: &Reports<'_>) -> usize {
     );
     // Whether a pair can fence is part of the cluster's own votes.
     votes.fenceable.clone_from(&votes.voters);
-    votes.spare_hosts().unwrap_or(0)
+    let writers = galera.members.iter().filter(|it| it.can_write).count();
+    (votes.spare_hosts().unwrap_or(0)).min(writers.saturating_sub(1))
 }
 
 /// Every service needs the cluster's quorum, and a host to which the cluster may move the address.
