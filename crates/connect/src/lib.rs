@@ -56,6 +56,10 @@ struct Shared {
 }
 
 impl Shared {
+    fn is_any_busy(&self) -> bool {
+        Arc::strong_count(&self.busy) > 1
+    }
+
     fn settings(&self) -> Arc<Settings> {
         Arc::clone(&self.settings.read().unwrap_or_else(PoisonError::into_inner))
     }

@@ -42,6 +42,45 @@ pub fn forget_marks(galera: &str) {
     let _ = remove_file(&marks_file(galera));
 }
 
+/// The sessions that came through the network. Those up to `old_until` are not new.
+fn clients(database: &mut Database, old_until: u64) -> Result<Vec<Client>, SqlError> {
+    let client = |row: Vec<String>| {
+        let [id, address, idle_ms, is_connector] = <[String; 4]>::try_from(row).ok()?;
+        let id = id.parse().ok()?;
+        Some(Client {
+            id,
+            address,
+            idle: idle_ms.parse().ok().map(Duration::from_millis),
+            is_new: id > old_until,
+            is_connector: is_connector == "1",
+        })
+    };
+    let rows = database.query(CLIENTS, STATEMENT_LIMIT)?;
+    Ok(rows.into_iter().filter_map(client).collect())
+}
+
+fn notify(database: &mut Database, connectors: &[u64]) {
+    for id in connectors {
+        // It may have left meanwhile.
+        let _ = database.query(&format!("KILL QUERY {id}"), STATEMENT_LIMIT);
+    }
+}
+
+/// Waits until each `quorate connect` has taken its sessions away. New sessions must still be admitted meanwhile, because a program
+/// may need a second connection to finish the transaction on its first.
+pub fn dismiss_connectors(database: &mut Database, patience: Duration) -> Result<(), SqlError> {
+    let began = Instant::now();
+    loop {
+        let elapsed = began.elapsed();
+        let connectors = drain::round(&clients(database, u64::MAX)?, elapsed, patience).connectors;
+        if connectors.is_empty() || elapsed >= drain::limit(patience) {
+            return Ok(());
+        }
+        notify(database, &connectors);
+        std::thread::sleep(POLL_EVERY);
+    }
+}
+
 /// New sessions must be held back meanwhile. Those from `ignored` are neither closed nor waited for, unless they are a connector's.
 pub fn drain(
     galera: &str,
@@ -54,33 +93,15 @@ pub fn drain(
         marks(galera).first().copied().unwrap_or(u64::MAX),
     );
     let mut transactions_read: Option<Instant> = None;
-    let client = |row: Vec<String>| {
-        let [id, address, idle_ms, is_connector] = <[String; 4]>::try_from(row).ok()?;
-        let (id, is_connector) = (id.parse().ok()?, is_connector == "1");
-        let is_ignored = !is_connector
-            && address
-                .parse()
-                .is_ok_and(|address: IpAddr| ignored.contains(&address));
-        (!is_ignored).then(|| Client {
-            id,
-            address,
-            idle: idle_ms.parse().ok().map(Duration::from_millis),
-            is_new: id > old_until,
-            is_connector,
-        })
+    let is_ignored = |client: &Client| {
+        let address = client.address.parse();
+        !client.is_connector && address.is_ok_and(|address: IpAddr| ignored.contains(&address))
     };
     loop {
-        let clients = Vec::from_iter(
-            database
-                .query(CLIENTS, STATEMENT_LIMIT)?
-                .into_iter()
-                .filter_map(client),
-        );
+        let mut clients = clients(database, old_until)?;
+        clients.retain(|client| !is_ignored(client));
         let mut round = drain::round(&clients, began.elapsed(), patience);
-        for id in round.connectors {
-            // It may have left meanwhile.
-            let _ = database.query(&format!("KILL QUERY {id}"), STATEMENT_LIMIT);
-        }
+        notify(database, &round.connectors);
         if !round.unused.is_empty()
             && transactions_read.is_none_or(|at| at.elapsed() >= TRANSACTIONS_CACHED)
         {

@@ -191,12 +191,13 @@ fn close(call: &Call, writer: &str) -> Outcome {
             .map(|all| all.iter().any(|it| it.sessions > 0))
     };
     if is_serving(call, writer) {
-        section.drain(writer).map_err(failure(call))?;
         let patience = call.duration("drain")?;
-        let deadline = Instant::now() + quorate_galera::drain::limit(patience);
         // A pool never closes its connections, so the writer's own host does that. HAProxy may still wait for clients that have lost the address.
         let is_writer = daemon::state().is_ok_and(|(_, local)| local.name == writer);
-        let server = database(call).and_then(Result::ok).filter(|_| is_writer);
+        let mut server = database(call).and_then(Result::ok).filter(|_| is_writer);
+        server.take_if(|server| handover::dismiss_connectors(server, patience).is_err());
+        section.drain(writer).map_err(failure(call))?;
+        let deadline = Instant::now() + quorate_galera::drain::limit(patience);
         let is_drained = server.is_some_and(|mut server| {
             handover::drain(&call.get("galera"), &mut server, patience, &[]).is_ok()
         });

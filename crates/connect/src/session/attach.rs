@@ -7,7 +7,7 @@ use mysql_common::constants::CapabilityFlags;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
-use super::steer::Step;
+use super::steer::{self, Step};
 use super::{Attachment, Ending, FAREWELL_MAX, Session, lost_with};
 use crate::Shared;
 use crate::ids::Ids;
@@ -29,10 +29,20 @@ const CLIENT_LOGIN_MAX: Duration = Duration::from_secs(10);
 /// The compiler cannot prove that an async closure's future is `Send`.
 type Pending<'a, T> = std::pin::Pin<Box<dyn Future<Output = Result<T, Failure>> + Send + 'a>>;
 
+/// Why a session needs a server.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Need {
+    /// Its client logs in.
+    Login,
+    /// It has left a writer, or lost it.
+    Move,
+}
+
 /// Repeats `attempt` on the present writer until it succeeds, a server refuses it, or the client has waited long enough.
 async fn on_writer<T, C>(
     shared: &Shared,
     route: &mut watch::Receiver<Route>,
+    need: Need,
     mut context: C,
     attempt: impl Fn(&mut C, Term) -> Pending<'_, T>,
 ) -> Result<T, Refusal> {
@@ -41,8 +51,15 @@ async fn on_writer<T, C>(
     let repeat = async {
         loop {
             let known = route.borrow_and_update().clone();
+            let last_call = match &known {
+                Route::Leaving { since, .. } if need == Need::Login => {
+                    steer::joins_until(*since, shared.is_any_busy(), Instant::now())
+                }
+                _ => None,
+            };
             let term = match known {
                 Route::Serving(term) => term,
+                Route::Leaving { term, .. } if last_call.is_some() => term,
                 Route::Searching {
                     failure: Some(Failure::Refused(refusal)),
                     ..
@@ -53,13 +70,23 @@ async fn on_writer<T, C>(
                 }
             };
             let number = term.number;
-            let has_ended = move |route: &Route| {
-                matches!(route, Route::Leaving { .. })
-                    || matches!(route, Route::Serving(next) if next.number != number)
+            let has_ended = async {
+                match last_call {
+                    Some(until) => drop(timeout_at(until, route.changed()).await),
+                    None => drop(
+                        route
+                            .wait_for(|route| match route {
+                                Route::Serving(next) => next.number != number,
+                                Route::Leaving { .. } => true,
+                                Route::Searching { .. } => false,
+                            })
+                            .await,
+                    ),
+                }
             };
             let result = tokio::select! {
                 result = attempt(&mut context, term) => result,
-                () = async { drop(route.wait_for(has_ended).await) } => continue,
+                () = has_ended => continue,
             };
             match result {
                 Ok(value) => return Ok(value),
@@ -141,7 +168,7 @@ async fn read_login(shared: &Shared, mut client: Wire) -> std::io::Result<(Wire,
 /// Greets a client in the name of the writer, and logs it in there.
 pub(super) async fn admit(shared: Arc<Shared>, number: u64, mut client: Wire) -> Option<Session> {
     let mut route = shared.route.subscribe();
-    let greeted = on_writer(&shared, &mut route, (), |(), term| {
+    let greeted = on_writer(&shared, &mut route, Need::Login, (), |(), term| {
         Box::pin(async { Ok((Greeted::by(&term.place.way).await?, term)) })
     });
     let (greeted, term) = match greeted.await {
@@ -202,7 +229,7 @@ pub(super) async fn admit(shared: Arc<Shared>, number: u64, mut client: Wire) ->
 impl Session {
     /// Attaches a new session, and gives the client the server's answer. Returns whether that has accepted the login.
     async fn confirm_login(&mut self, greeted: Option<(Greeted, Term)>) -> Result<bool, Ending> {
-        let result = self.attach(greeted).await;
+        let result = self.attach(Need::Login, greeted).await;
         let tracks = self
             .login
             .capabilities
@@ -271,7 +298,7 @@ impl Session {
         if let Some(tie) = self.state.tie() {
             return Err(lost_with(tie));
         }
-        self.attach(None).await.map(drop).map_err(|refusal| {
+        self.attach(Need::Move, None).await.map(drop).map_err(|refusal| {
             Ending::With(if refusal.is_passing() { refusal } else { Refusal::ended(format!("the new writer refused the connection or its settings: {refusal}; this statement was not run")) })
         })
     }
@@ -304,11 +331,16 @@ impl Session {
     }
 
     /// Logs in on the writer, and gives the connection the session's state. Returns the login's OK packet.
-    async fn attach(&mut self, greeted: Option<(Greeted, Term)>) -> Result<Vec<u8>, Refusal> {
+    async fn attach(
+        &mut self,
+        need: Need,
+        greeted: Option<(Greeted, Term)>,
+    ) -> Result<Vec<u8>, Refusal> {
         let context = (&self.shared, &self.login, &mut self.state, greeted);
         let attached = on_writer(
             &self.shared,
             &mut self.route,
+            need,
             context,
             |(shared, login, state, greeted), term| {
                 Box::pin(async move {

@@ -141,7 +141,7 @@ impl Session {
                 &attached.term,
                 &self.state,
                 command,
-                Arc::strong_count(&self.shared.busy) > 1,
+                self.shared.is_any_busy(),
                 idle_since,
                 Instant::now(),
             )

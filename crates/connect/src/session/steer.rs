@@ -34,6 +34,11 @@ pub enum Step {
     Adopt,
 }
 
+/// Until when a new session may still log in on a writer that hands over since `since`. A transaction there may be waiting for it.
+pub fn joins_until(since: Instant, is_any_busy: bool, now: Instant) -> Option<Instant> {
+    Some(since + LAST_CALL).filter(|last_call| is_any_busy && now < *last_call)
+}
+
 /// `command` is the client's next one; `None` while it is idle. `is_any_busy` is about all sessions of this writer.
 pub fn step(
     route: &Route,
@@ -57,9 +62,8 @@ pub fn step(
                     QUESTION
                 };
             // A program may need its second connection before it finishes the transaction on its first, as MediaWiki does.
-            let may_be_needed = is_any_busy
+            let may_be_needed = joins_until(*since, is_any_busy, now).is_some()
                 && !state.is_busy()
-                && now < last_call
                 && state.status.contains(StatusFlags::SERVER_STATUS_AUTOCOMMIT);
             match command {
                 Some(traits) if may_be_needed && !traits.contains(Traits::BEGINS) => Step::Stay,
@@ -188,6 +192,15 @@ mod tests {
             [at(Some(plain), LAST_CALL), at(None, LAST_CALL)],
             [Step::Leave; 2]
         );
+    }
+
+    #[test]
+    fn a_new_session_joins_a_leaving_writer_only_beside_a_transaction() {
+        let since = Instant::now();
+        let last_call = since + LAST_CALL;
+        assert_eq!(joins_until(since, true, since), Some(last_call));
+        assert_eq!(joins_until(since, false, since), None);
+        assert_eq!(joins_until(since, true, last_call), None);
     }
 
     #[test]

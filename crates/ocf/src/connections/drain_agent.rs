@@ -145,17 +145,15 @@ impl Settings {
         else {
             return Ok(());
         };
+        let patience = SESSIONS_LIMIT / 2;
+        let mut server = (writer == local.name)
+            .then(|| database(call)?.ok())
+            .flatten();
+        server.take_if(|server| handover::dismiss_connectors(server, patience).is_err());
         ports.close(Answer::Silence, &self.servers, lifetime)?;
         let deadline = Instant::now() + SESSIONS_LIMIT;
-        if writer == local.name
-            && let Some(Ok(mut server)) = database(call)
-        {
-            let _ = handover::drain(
-                &call.get("galera"),
-                &mut server,
-                SESSIONS_LIMIT / 2,
-                &self.servers,
-            );
+        if let Some(mut server) = server {
+            let _ = handover::drain(&call.get("galera"), &mut server, patience, &self.servers);
         }
         ports.wait(&self.servers, deadline).map(drop)
     }
