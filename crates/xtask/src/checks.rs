@@ -25,7 +25,7 @@ const QUICK_BUGS: [&str; 6] = [
 
 /// The format, the lints and the type checkers.
 pub fn lints(tally: &mut Tally) {
-    if let Err(problem) = install::ensure(&["mypy", "node-typescript", "shellcheck"]) {
+    if let Err(problem) = install::ensure(&["mypy", "shellcheck"]) {
         eprintln!("error: {problem}");
     }
     install::ensure_lint_tools();
@@ -60,8 +60,11 @@ pub fn lints(tally: &mut Tally) {
         "contrib/salt/_states/quorate.py",
     ]);
     tally.count(step("Python types", mypy));
-    let mut tsc = Command::new("/usr/bin/tsc");
-    tsc.args(["--project", "crates/console/src/web/assets"]);
+    let mut tsc = Command::new("sh");
+    tsc.args([
+        "-c",
+        "npm ci --engine-strict --no-audit --no-fund && npm run --silent check",
+    ]);
     tally.count(step("JavaScript types", tsc));
     let mut shellcheck = Command::new("find");
     shellcheck.args([
