@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 use futures_lite::StreamExt as _;
 use quorate_core::api::event::{AgentCall, AgentResult, Outcome};
 use quorate_core::api::reason::ExitReason;
+use zbus::OwnedObjectPath;
 use zbus::proxy::CacheProperties;
-use zbus::zvariant::OwnedObjectPath;
 use zbus::{Connection, DBusError as _, Proxy};
 
 use crate::listener::Listener;
@@ -167,11 +167,7 @@ impl Systemd {
             Some(address) => zbus::connection::Builder::address(address.as_str()),
             None => zbus::connection::Builder::system(),
         };
-        let connection = builder
-            .map_err(unreachable)?
-            .build()
-            .await
-            .map_err(unreachable)?;
+        let connection = builder.build().await.map_err(unreachable)?;
         *kept = Some(connection.clone());
         Ok(connection)
     }
@@ -193,9 +189,8 @@ impl Systemd {
         let connection = self.connection().await?;
         zbus::proxy::Builder::new(&connection)
             .destination(SERVICE)
-            .and_then(|builder| builder.path(path))
-            .and_then(|builder| builder.interface(interface))
-            .map_err(refused("resolve unit path"))?
+            .path(path)
+            .interface(interface)
             .cache_properties(CacheProperties::No)
             .build()
             .await

@@ -209,7 +209,10 @@ impl Watcher {
 /// An id may be longer than a file's name: such a file is named by a digest. What it is about stands in it.
 fn file_of(directory: &Path, resource: &str) -> PathBuf {
     if resource.len() > FILE_NAME_BYTES_MAX {
-        return directory.join(format!("{:x}", Md5::digest(resource)));
+        return directory.join(format!(
+            "{:032x}",
+            u128::from_be_bytes(Md5::digest(resource).into())
+        ));
     }
     directory.join(resource.replace('/', "_"))
 }

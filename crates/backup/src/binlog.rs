@@ -237,8 +237,8 @@ impl<R: Read> Reader<R> {
             return Ok(Some(match kind {
                 FORMAT => Item::Format(number(body, 52, 4) != 0),
                 GTID_LIST => {
-                    let entries = body.get(4..).unwrap_or_default().chunks_exact(16);
-                    Item::Before(Vec::from_iter(entries.map(|it| Gtid {
+                    let (entries, _) = body.get(4..).unwrap_or_default().as_chunks::<16>();
+                    Item::Before(Vec::from_iter(entries.iter().map(|it| Gtid {
                         domain: number(it, 0, 4) as u32,
                         server: number(it, 4, 4) as u32,
                         number: number(it, 8, 8),

@@ -13,7 +13,7 @@ pub fn acceptor() -> io::Result<TlsAcceptor> {
     let made =
         rcgen::generate_simple_self_signed(["localhost".to_owned()]).map_err(io::Error::other)?;
     let key = PrivatePkcs8KeyDer::from(made.signing_key.serialize_der());
-    let mut config = rustls::ServerConfig::builder()
+    let mut config = quorate_credentials::tls::server()
         .with_no_client_auth()
         .with_single_cert(vec![made.cert.der().clone()], key.into())
         .map_err(io::Error::other)?;

@@ -199,7 +199,7 @@ fn tls(pem: &str) -> Result<tokio_rustls::TlsConnector, Invalid> {
         ));
     }
     Ok(Arc::new(
-        rustls::ClientConfig::builder()
+        quorate_credentials::tls::client()
             .with_root_certificates(roots)
             .with_no_client_auth(),
     )

@@ -75,7 +75,7 @@ pub fn with_key(text: &str) -> Result<Facts> {
     let key = PrivateKeyDer::from_pem_slice(text.as_bytes()).or(Err(
         "there is no private key in PEM format without a passphrase",
     ))?;
-    match CertifiedKey::from_der(chain, key, &rustls::crypto::ring::default_provider()) {
+    match CertifiedKey::from_der(chain, key, &crate::tls::provider()) {
         Ok(_) => Ok(facts),
         Err(rustls::Error::InconsistentKeys(_)) => {
             Err("the key does not belong to the first certificate".to_owned())

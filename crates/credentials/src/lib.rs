@@ -6,6 +6,7 @@
 pub mod authority;
 pub mod certificate;
 pub mod host;
+pub mod tls;
 pub mod token_keys;
 
 /// A result with the reason for a failure, as a clause for the operator.

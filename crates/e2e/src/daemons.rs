@@ -55,10 +55,13 @@ pub struct Node {
     pub program: PathBuf,
 }
 
-/// The `quorate` that cargo built with the running test, which is in `deps` beside it.
+/// The `quorate` that cargo built with the running test, which is somewhere below it.
 fn built_program() -> PathBuf {
     let test = std::env::current_exe().unwrap_or_default();
-    test.parent().unwrap_or(&test).with_file_name("quorate")
+    let mut candidates = test.ancestors().map(|directory| directory.join("quorate"));
+    candidates
+        .find(|program| program.is_file())
+        .expect("cargo builds the program with its tests")
 }
 
 impl Node {

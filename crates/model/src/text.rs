@@ -223,14 +223,11 @@ fn hash(bytes: &[u8]) -> u64 {
     let mut step = |word: u64| {
         sum = (sum.rotate_left(5) ^ word).wrapping_mul(FACTOR);
     };
-    let mut words = bytes.chunks_exact(8);
-    for word in &mut words {
-        let mut eight = [0; 8];
-        eight.copy_from_slice(word);
-        step(u64::from_le_bytes(eight));
+    let (words, rest) = bytes.as_chunks();
+    for word in words {
+        step(u64::from_le_bytes(*word));
     }
     let mut last = [0; 8];
-    let rest = words.remainder();
     last[..rest.len()].copy_from_slice(rest);
     step(u64::from_le_bytes(last));
     sum ^ (sum >> 29)

@@ -71,13 +71,7 @@ fn backend(path: &Path, make: bool) -> Result<FileBackend, StorageError> {
         _ => FileError::new("cannot open", path, e).into(),
     })?;
     forget_cache(&file).map_err(|e| FileError::new("cannot drop the cached pages of", path, e))?;
-    FileBackend::new(file).map_err(|e| StorageError::Store {
-        path: path.display().to_string(),
-        source: StoreError::Failed {
-            doing: "opening the Raft log file",
-            reason: e.to_string(),
-        },
-    })
+    Ok(FileBackend::new(file))
 }
 
 /// Makes the store of a new node.
@@ -167,13 +161,12 @@ fn write(mut store: Store, batches: &Receiver<Vec<Batch>>, events: &Sender<Event
 
 #[cfg(test)]
 mod tests {
-    use std::io;
     use std::sync::atomic::{AtomicBool, Ordering};
     use std::sync::{Arc, Mutex};
 
     use quorate_core::api::batch::StoreOp;
     use quorate_core::engine::store::faulty::FaultyDisk;
-    use redb::StorageBackend;
+    use redb::{BackendError, StorageBackend};
 
     use super::*;
 
@@ -188,11 +181,11 @@ mod tests {
     }
 
     impl StorageBackend for Worn {
-        fn len(&self) -> io::Result<u64> {
+        fn len(&self) -> Result<u64, BackendError> {
             self.disk.len()
         }
 
-        fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
+        fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
             self.disk.read(offset, out)?;
             if self.misreads.load(Ordering::Relaxed) {
                 out[0] = 0xee;
@@ -200,16 +193,16 @@ mod tests {
             Ok(())
         }
 
-        fn set_len(&self, len: u64) -> io::Result<()> {
+        fn set_len(&self, len: u64) -> Result<(), BackendError> {
             self.disk.set_len(len)
         }
 
-        fn sync_data(&self) -> io::Result<()> {
+        fn sync_data(&self) -> Result<(), BackendError> {
             drop(self.hangs.lock());
             self.disk.sync_data()
         }
 
-        fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
+        fn write(&self, offset: u64, data: &[u8]) -> Result<(), BackendError> {
             self.disk.write(offset, data)
         }
     }

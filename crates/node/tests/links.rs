@@ -656,7 +656,7 @@ async fn strangers_are_turned_away_and_do_no_harm() {
     let der =
         rustls::pki_types::CertificateDer::from_pem_slice(authority.certificate_pem().as_bytes());
     roots.add(der.unwrap()).unwrap();
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = quorate_credentials::tls::provider();
     let mut config = rustls::ClientConfig::builder_with_provider(provider)
         .with_protocol_versions(&[&rustls::version::TLS13])
         .unwrap()

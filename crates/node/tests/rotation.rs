@@ -38,7 +38,7 @@ impl LinkEvents for Door {
         let one_less = |left: usize| left.checked_sub(1);
         let left = &self.rounds_left;
         if left
-            .fetch_update(Ordering::Relaxed, Ordering::Relaxed, one_less)
+            .try_update(Ordering::Relaxed, Ordering::Relaxed, one_less)
             .is_ok()
         {
             let (paths, name) = (self.paths.clone(), self.name.clone());

@@ -30,7 +30,7 @@ pub async fn connect(target: &Target) -> Result<Box<dyn Stream>> {
     };
     let mut roots = rustls::RootCertStore::empty();
     roots.add_parsable_certificates(CertificateDer::pem_slice_iter(&pem).flatten());
-    let config = rustls::ClientConfig::builder()
+    let config = quorate_credentials::tls::client()
         .with_root_certificates(roots)
         .with_no_client_auth();
     let connector = tokio_rustls::TlsConnector::from(Arc::new(config));

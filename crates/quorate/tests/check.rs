@@ -351,7 +351,7 @@ fn the_rabbitmq_example_has_what_the_guide_says() {
     let codes = said.lines().filter_map(|line| {
         let (kind, rest) = line.split_once('[')?;
         let is_finding = kind == "error" || kind == "warning";
-        Some(rest.split_once(']')?.0).filter(|_| is_finding)
+        is_finding.then_some(rest.split_once(']')?.0)
     });
     let codes: Vec<&str> = codes.collect();
     assert_eq!(

@@ -96,7 +96,7 @@ pub fn parse(text: &str) -> Option<Seconds> {
     };
     let moment = day
         .to_datetime(Time::new(h, m, s, 0).ok()?)
-        .to_zoned(TimeZone::UTC)
+        .to_zoned_datetime(TimeZone::UTC)
         .ok()?
         .timestamp()
         .as_second();
@@ -187,7 +187,13 @@ pub fn add_duration(at: Seconds, parts: &[(String, String)]) -> Option<Seconds> 
         };
     }
     let later = c.checked_add(span).ok()?;
-    Some(later.to_zoned(TimeZone::UTC).ok()?.timestamp().as_second())
+    Some(
+        later
+            .to_zoned_datetime(TimeZone::UTC)
+            .ok()?
+            .timestamp()
+            .as_second(),
+    )
 }
 
 /// Whether a moment fits a `date_spec`.

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::io::{Error, ErrorKind};
 use std::sync::{Arc, Mutex, MutexGuard};
 
-use redb::StorageBackend;
+use redb::{BackendError, StorageBackend};
 
 use crate::rng::{Rate, mix};
 
@@ -388,11 +388,11 @@ impl Handle {
 }
 
 impl StorageBackend for Handle {
-    fn len(&self) -> Result<u64, Error> {
+    fn len(&self) -> Result<u64, BackendError> {
         Ok(self.live()?.cache.len() as u64)
     }
 
-    fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), Error> {
+    fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
         let image = self.live()?;
         let from = offset as usize;
         let bytes = image
@@ -403,12 +403,12 @@ impl StorageBackend for Handle {
         Ok(())
     }
 
-    fn set_len(&self, len: u64) -> Result<(), Error> {
+    fn set_len(&self, len: u64) -> Result<(), BackendError> {
         let mut image = self.live()?;
         let old = image.cache.len() as u64;
         // Whether there is room shows when something is written.
         if len > IMAGE_BYTES_MAX.max(old) {
-            return Err(Error::from(ErrorKind::StorageFull));
+            return Err(Error::from(ErrorKind::StorageFull).into());
         }
         image.taken.truncate((len as usize).div_ceil(BLOCK));
         let cut = image.cache.get(len as usize..).unwrap_or(&[]).to_vec();
@@ -417,27 +417,27 @@ impl StorageBackend for Handle {
         Ok(())
     }
 
-    fn sync_data(&self) -> Result<(), Error> {
+    fn sync_data(&self) -> Result<(), BackendError> {
         let mut image = self.live()?;
         if image.sync_failures > 0 {
             image.sync_failures -= 1;
             image.fail_sync();
-            return Err(Error::other("input/output error while syncing"));
+            return Err(Error::other("input/output error while syncing").into());
         }
         image.journal.push(Change::Sync);
         Ok(())
     }
 
-    fn write(&self, offset: u64, data: &[u8]) -> Result<(), Error> {
+    fn write(&self, offset: u64, data: &[u8]) -> Result<(), BackendError> {
         let mut image = self.live()?;
         if image.writes_left == Some(0) {
-            return Err(Error::from(ErrorKind::StorageFull));
+            return Err(Error::from(ErrorKind::StorageFull).into());
         }
         image.writes_left = image.writes_left.map(|left| left - 1);
         let from = offset as usize;
         let end = from + data.len();
         if end as u64 > IMAGE_BYTES_MAX.max(image.cache.len() as u64) || !image.take(from, end) {
-            return Err(Error::from(ErrorKind::StorageFull));
+            return Err(Error::from(ErrorKind::StorageFull).into());
         }
         if image.cache.len() < end {
             let old = image.cache.len() as u64;

@@ -231,7 +231,10 @@ pub fn full_disk<Disk: StorageBackend>(open: impl Fn() -> Disk, fill: impl Fn(),
         let refused = disk
             .write(place as u64, &[3; PART])
             .expect_err("there is no room");
-        assert_eq!(refused.kind(), std::io::ErrorKind::StorageFull);
+        assert_eq!(
+            std::io::Error::from(refused).kind(),
+            std::io::ErrorKind::StorageFull
+        );
     }
     disk.sync_data().expect("syncs what there is");
     let mut bytes = [0; PART];

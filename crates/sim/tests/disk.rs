@@ -45,7 +45,7 @@ fn open(path: &Path) -> FileBackend {
         .truncate(false)
         .open(path)
         .expect("a file");
-    FileBackend::new(file).expect("nobody else has it open")
+    FileBackend::new(file)
 }
 
 impl Drop for File {

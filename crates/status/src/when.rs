@@ -11,7 +11,10 @@ pub fn date(wall_ms: i64, zone: &TimeZone) -> String {
 /// A time in a zone, in a format of `strftime`.
 pub fn formatted(wall_ms: i64, zone: &TimeZone, format: &str) -> String {
     match Timestamp::from_millisecond(wall_ms) {
-        Ok(t) => t.to_zoned(zone.clone()).strftime(format).to_string(),
+        Ok(t) => t
+            .to_zoned_datetime(zone.clone())
+            .strftime(format)
+            .to_string(),
         Err(_) => "?".to_owned(),
     }
 }

@@ -7,8 +7,8 @@ use std::process::{Child, Command, Stdio};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
+use zbus::ObjectPath;
 use zbus::fdo;
-use zbus::zvariant::ObjectPath;
 
 const NAME: &str = "org.freedesktop.systemd1";
 const MANAGER: &str = "/org/freedesktop/systemd1";
@@ -78,10 +78,9 @@ impl Systemd {
         let bus = Bus::start(None)?;
         let jobs = Arc::<Jobs>::default();
         let connection = zbus::connection::Builder::address(bus.address().as_str())
-            .and_then(|builder| builder.serve_at(UNIT, Unit(jobs.clone())))
-            .and_then(|builder| builder.serve_at(MANAGER, Manager(jobs.clone())))
-            .and_then(|builder| builder.name(NAME))
-            .unwrap()
+            .serve_at(UNIT, Unit(jobs.clone()))
+            .serve_at(MANAGER, Manager(jobs.clone()))
+            .name(NAME)
             .build();
         Some(Self {
             bus,

@@ -94,7 +94,7 @@ fn tls(secret_file: &Path) -> Result<(ClientConfig, ServerConfig)> {
         let mut roots = rustls::RootCertStore::empty();
         roots.add(certificate.clone())?;
         let roots = Arc::new(roots);
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let provider = quorate_credentials::tls::provider();
         let versions = [&rustls::version::TLS13];
         let verifier = rustls::server::WebPkiClientVerifier::builder_with_provider;
         let client = ClientConfig::builder_with_provider(provider.clone())

@@ -101,11 +101,9 @@ fn acceptor(certificate: &Path, key: &Path) -> Result<TlsAcceptor> {
     let chain = CertificateDer::pem_file_iter(certificate).and_then(Iterator::collect);
     let chain = chain.map_err(|error| invalid(certificate, &error))?;
     let key = PrivateKeyDer::from_pem_file(key).map_err(|error| invalid(key, &error))?;
-    let config = rustls::ServerConfig::builder_with_provider(Arc::new(
-        rustls::crypto::ring::default_provider(),
-    ))
-    .with_safe_default_protocol_versions()
-    .and_then(|builder| builder.with_no_client_auth().with_single_cert(chain, key));
+    let config = quorate_credentials::tls::server()
+        .with_no_client_auth()
+        .with_single_cert(chain, key);
     Ok(Arc::new(config.map_err(|error| invalid(certificate, &error))?).into())
 }
 

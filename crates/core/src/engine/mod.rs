@@ -302,7 +302,7 @@ impl Engine {
         self.go_on();
         self.conclude();
         // The buffer keeps its capacity: growing it for each broadcast would cost a large cluster's leader more than this copy.
-        self.outputs.drain(..).collect()
+        std::mem::take(&mut self.outputs)
     }
 
     /// Ends a step: notes the lease and the deadline that hold until the next one.

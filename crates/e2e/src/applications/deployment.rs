@@ -18,7 +18,7 @@ use crate::wait::{causes, failure, until};
 /// The applications come from this release, whatever the lab's hosts run.
 const DISTRIBUTION: &str = "debian-13";
 /// Debian does not have this package.
-const MYSQL2: &str = "mysql2@3.26.1";
+const MYSQL2: &str = "mysql2@3.27.0";
 const START_MAX: Duration = Duration::from_secs(120);
 /// How much of a log an error quotes.
 const LOG_LINES_MAX: usize = 30;

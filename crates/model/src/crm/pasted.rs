@@ -94,7 +94,7 @@ pub fn paste_damage(text: &str) -> Vec<Diagnostic> {
         if verb(statement) != Some(Verb::Xml) {
             found.extend(typographic_quotes(text, statement));
         }
-        previous = Some(statement).filter(|_| previous.is_some() || verb(statement).is_some());
+        previous = (previous.is_some() || verb(statement).is_some()).then_some(statement);
     }
     found
 }

@@ -82,7 +82,7 @@ fn percent_decoded(text: &str) -> String {
             .and_then(|hex| u8::from_str_radix(hex, 16).ok())
         {
             Some(byte) => bytes.extend([byte].into_iter().chain(piece[2..].bytes())),
-            None => bytes.extend([b'%'].into_iter().chain(piece.bytes())),
+            None => bytes.extend("%".bytes().chain(piece.bytes())),
         }
     }
     String::from_utf8_lossy(&bytes).into_owned()

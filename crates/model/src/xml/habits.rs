@@ -158,7 +158,7 @@ mod tests {
         ) {
             let mut text = text;
             text.splice(0..0, std::iter::repeat_n(b'x', ordinary));
-            for quote in [b'"', b'\''] {
+            for quote in *b"\"'" {
                 let ends = |byte: &u8| *byte < b' ' || matches!(*byte, b'&' | b'<') || *byte == quote;
                 let one_by_one = text.iter().position(ends).unwrap_or(text.len());
                 proptest::prop_assert_eq!(plain(&text, quote), one_by_one);

@@ -205,7 +205,7 @@ async fn ask(address: &str, token: &Token, request: &JoinRequest) -> Result<Join
 }
 
 fn pinned(authority: [u8; 32]) -> Arc<ClientConfig> {
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = quorate_credentials::tls::provider();
     let mut config = ClientConfig::builder_with_provider(provider.clone())
         .with_protocol_versions(&[&rustls::version::TLS13])
         .expect("the provider has TLS 1.3")

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use quorate_credentials::tls::provider;
 use rustls::client::{Resumption, WebPkiServerVerifier};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
@@ -122,10 +123,6 @@ pub struct TlsConfigs {
     /// What the own certificate says.
     pub own: Facts,
     verifier: Arc<dyn ClientCertVerifier>,
-}
-
-fn provider() -> Arc<rustls::crypto::CryptoProvider> {
-    Arc::new(rustls::crypto::ring::default_provider())
 }
 
 /// Whether that certificate, DER, is of that authority.

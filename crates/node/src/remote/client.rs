@@ -93,7 +93,7 @@ pub(crate) fn config(
     for authority in certificates {
         roots.add(authority).map_err(|e| damaged(&e))?;
     }
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = quorate_credentials::tls::provider();
     let mut config = ClientConfig::builder_with_provider(provider)
         .with_protocol_versions(&[&rustls::version::TLS13])
         .map_err(|e| damaged(&e))?

@@ -79,17 +79,19 @@ pub fn open(backend: impl StorageBackend) -> Result<(Store, Saved), StoreError> 
 pub fn open_at(speaks: Level, backend: impl StorageBackend) -> Result<(Store, Saved), StoreError> {
     const DOING: &str = "opening the Raft log file";
     let length = backend.len().map_err(failed(DOING))?;
-    if length == 0 {
-        // The database would make a new one of it.
+    let mut header = [0; VERSIONS_AT[1] + 1];
+    // The database would make a new one of an empty file, and take part of a header for another version's.
+    if length < header.len() as u64 {
+        let what = match length {
+            0 => "it is empty",
+            _ => "it is truncated",
+        };
         return Err(StoreError::Damaged {
-            what: "it is empty".to_owned(),
+            what: what.to_owned(),
         });
     }
-    let mut header = [0; VERSIONS_AT[1] + 1];
-    if length >= header.len() as u64 {
-        backend.read(0, &mut header).map_err(failed(DOING))?;
-        check_file_versions(VERSIONS_AT.map(|at| header[at]))?;
-    }
+    backend.read(0, &mut header).map_err(failed(DOING))?;
+    check_file_versions(VERSIONS_AT.map(|at| header[at]))?;
     let disk = Held::new(backend);
     let mut store = Store {
         database: database(disk.clone())?,
@@ -220,7 +222,7 @@ impl Store {
             for operation in batches.iter().flat_map(|batch| &batch.operations) {
                 match operation {
                     StoreOp::Append { first, entries } => {
-                        log.retain_in::<u64, _>(first.., |_, _| false)
+                        log.retain_in(first.., |_, _| false)
                             .map_err(failed(DOING))?;
                         for (index, entry) in (*first..).zip(entries) {
                             let sealed = seal(form, &index.to_le_bytes(), entry);
@@ -229,7 +231,7 @@ impl Store {
                         }
                     }
                     StoreOp::Compact { upto } => log
-                        .retain_in::<u64, _>(..=*upto, |_, _| false)
+                        .retain_in(..=*upto, |_, _| false)
                         .map_err(failed(DOING))?,
                     StoreOp::ClearLog => log.retain(|_, _| false).map_err(failed(DOING))?,
                     StoreOp::Put { key, value } => {

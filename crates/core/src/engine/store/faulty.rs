@@ -3,7 +3,7 @@
 use std::io;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use redb::StorageBackend;
+use redb::{BackendError, StorageBackend};
 
 /// Bytes that a disk writes at once or not at all.
 const SECTOR_BYTES: usize = 512;
@@ -192,14 +192,14 @@ fn position(number: u64) -> io::Result<usize> {
 }
 
 impl StorageBackend for FaultyDisk {
-    fn len(&self) -> io::Result<u64> {
+    fn len(&self) -> Result<u64, BackendError> {
         self.with(|inner| {
             inner.alive()?;
             Ok(inner.current.len() as u64)
         })
     }
 
-    fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
+    fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
         self.with(|inner| {
             inner.alive()?;
             let start = position(offset)?;
@@ -212,11 +212,11 @@ impl StorageBackend for FaultyDisk {
         })
     }
 
-    fn set_len(&self, len: u64) -> io::Result<()> {
-        self.change(Change::Length(position(len)?))
+    fn set_len(&self, len: u64) -> Result<(), BackendError> {
+        Ok(self.change(Change::Length(position(len)?))?)
     }
 
-    fn sync_data(&self) -> io::Result<()> {
+    fn sync_data(&self) -> Result<(), BackendError> {
         self.with(|inner| {
             inner.count()?;
             let changes = std::mem::take(&mut inner.unsynced);
@@ -227,10 +227,10 @@ impl StorageBackend for FaultyDisk {
         })
     }
 
-    fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
-        self.change(Change::Write {
+    fn write(&self, offset: u64, data: &[u8]) -> Result<(), BackendError> {
+        Ok(self.change(Change::Write {
             offset: position(offset)?,
             data: data.to_vec(),
-        })
+        })?)
     }
 }

@@ -73,7 +73,12 @@ impl<B: StorageBackend> Held<B> {
     }
 
     /// Reads what the disk would have if it had got these.
-    fn read_with(&self, changes: &[Change], offset: u64, out: &mut [u8]) -> io::Result<()> {
+    fn read_with(
+        &self,
+        changes: &[Change],
+        offset: u64,
+        out: &mut [u8],
+    ) -> Result<(), BackendError> {
         let there = self.0.disk.len()?.saturating_sub(offset);
         let there = usize::try_from(there).unwrap_or(usize::MAX).min(out.len());
         if there > 0 {
@@ -111,7 +116,7 @@ fn overlap(offset: u64, length: usize, from: u64, bytes: usize) -> Option<(usize
 }
 
 impl<B: StorageBackend> StorageBackend for Held<B> {
-    fn len(&self) -> io::Result<u64> {
+    fn len(&self) -> Result<u64, BackendError> {
         let last = self
             .changes()
             .iter()
@@ -124,28 +129,28 @@ impl<B: StorageBackend> StorageBackend for Held<B> {
         last.map_or_else(|| self.0.disk.len(), Ok)
     }
 
-    fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
+    fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
         if let Some(changes) = &*self.changes() {
             return self.read_with(changes, offset, out);
         }
         self.0.disk.read(offset, out)
     }
 
-    fn set_len(&self, len: u64) -> io::Result<()> {
+    fn set_len(&self, len: u64) -> Result<(), BackendError> {
         match self.holds(|| Change::Length(len)) {
             true => Ok(()),
             false => self.0.disk.set_len(len),
         }
     }
 
-    fn sync_data(&self) -> io::Result<()> {
+    fn sync_data(&self) -> Result<(), BackendError> {
         match self.holds(|| Change::Sync) {
             true => Ok(()),
             false => self.0.disk.sync_data(),
         }
     }
 
-    fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
+    fn write(&self, offset: u64, data: &[u8]) -> Result<(), BackendError> {
         let write = || Change::Write {
             offset,
             data: data.to_vec(),
@@ -156,7 +161,7 @@ impl<B: StorageBackend> StorageBackend for Held<B> {
         }
     }
 
-    fn close(&self) -> io::Result<()> {
+    fn close(&self) -> Result<(), BackendError> {
         self.0.disk.close()
     }
 

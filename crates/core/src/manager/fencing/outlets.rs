@@ -176,7 +176,7 @@ impl FencingCoordinator {
             return;
         }
         let is_acting = job.phase == Phase::Acting && job.run != 0;
-        let own = Some(job.device()).filter(|_| is_acting || job.said_off);
+        let own = (is_acting || job.said_off).then(|| job.device());
         // What keeps a node from its storage lets it in on that node alone, when it is back: run by a peer, `fence_scsi` would
         // take that peer's own registration. What a device leaves off after reboots (`pcmk_reboot_action=off`), an operator may want on.
         let is_wanted_on = job.ordered == Some(FenceAction::On);

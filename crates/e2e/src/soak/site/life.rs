@@ -27,7 +27,8 @@ fn play(event: &Event, operator: Operator<'_>, judge: &Judge<'_>) -> Vec<String>
         if let Some(fault) = &event.fault {
             std::thread::sleep(Duration::from_millis(event.delay_ms));
             // The action may have taken its target away.
-            results.extend(Some(fault.apply(lab)).filter(|_| action.is_none()));
+            let applied = fault.apply(lab);
+            results.extend(action.is_none().then_some(applied));
             let lasts = Duration::from_secs(fault.seconds);
             std::thread::sleep(lasts);
             if action.is_none() {

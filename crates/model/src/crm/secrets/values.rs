@@ -100,7 +100,7 @@ fn named(value: &str) -> Vec<Inline> {
         let option = part.trim_end_matches(SEPARATORS);
         let end = at + option.len();
         if let Some((name, secret)) = name_and_value(option) {
-            open = Some(name).filter(|_| is_secret_option(name) && !is_path(secret));
+            open = (is_secret_option(name) && !is_path(secret)).then_some(name);
             if open.is_some() && !secret.is_empty() {
                 found.push((name, Span::new(end - secret.len(), end)));
             }
