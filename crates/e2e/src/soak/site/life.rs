@@ -15,6 +15,8 @@ use crate::{Judge, Workstation, soak_script};
 
 /// After a single fault, all clients must be served within this time, without an operator.
 const SERVED_WITHIN: Duration = Duration::from_secs(30);
+/// The hosts check their files every 5 s. Until then `status` has no advice for a fault that only an operator ends.
+const NOTICED_WITHIN: Duration = Duration::from_secs(8);
 
 /// Returns the violations.
 fn play(event: &Event, operator: Operator<'_>, judge: &Judge<'_>) -> Vec<String> {
@@ -37,6 +39,7 @@ fn play(event: &Event, operator: Operator<'_>, judge: &Judge<'_>) -> Vec<String>
                 );
             }
             results.push(fault.repair(lab));
+            std::thread::sleep(NOTICED_WITHIN.saturating_sub(lasts));
         }
         action.map_or(Ok(true), |it| it.join().expect("an action does not panic"))
     });
