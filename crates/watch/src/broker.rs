@@ -10,7 +10,7 @@ use quorate_status::services::{hosts_of, spare_copies};
 
 use crate::board::{Board, Found, Place, condition};
 use crate::cluster::{self, View};
-use crate::decide::Lasting;
+use crate::decide::Recurring;
 use crate::decide::restart::Backoff;
 use crate::host;
 use quorate_model::services::replicas::QUEUES_CAN_SPARE_BROKER;
@@ -27,7 +27,8 @@ const WHO: &str = "quorate watch, for an alarm";
 pub struct Alarms {
     /// This broker's alarms, and when they were read.
     read: Option<(Vec<Condition>, u64)>,
-    is_alone: Lasting,
+    /// An alarm can come and go, as when repeated state transfers empty and fill the disk.
+    is_alone: Recurring,
     backoff: Backoff,
 }
 
@@ -144,7 +145,7 @@ impl Alarms {
         if self.is_alone.reaches(is_alone, now_ms, ALONE_MS)
             && let Some(clone) = &broker.clone
         {
-            self.is_alone = Lasting::default();
+            self.is_alone = Recurring::default();
             // A queue may lack a replica on another broker.
             if tool(broker, &QUEUES_CAN_SPARE_BROKER).is_ok() {
                 let expires_ms = Some(self.backoff.scale(FIRST_BAN_MS, now_ms));
