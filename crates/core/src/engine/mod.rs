@@ -302,7 +302,8 @@ impl Engine {
         self.go_on();
         self.conclude();
         // The buffer keeps its capacity: growing it for each broadcast would cost a large cluster's leader more than this copy.
-        std::mem::take(&mut self.outputs)
+        #[expect(clippy::drain_collect)]
+        self.outputs.drain(..).collect()
     }
 
     /// Ends a step: notes the lease and the deadline that hold until the next one.
