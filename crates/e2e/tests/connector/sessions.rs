@@ -75,10 +75,20 @@ struct Side {
 }
 
 impl Side {
-    async fn open(options: &OptsBuilder) -> Self {
-        Self {
-            connection: Conn::new(options.clone().stmt_cache_size(0)).await.unwrap(),
-            prepared: Vec::new(),
+    /// The driver reads settings after its login. If the writer `may_crash`, that statement can be in flight like any other.
+    async fn open(options: &OptsBuilder, may_crash: bool) -> Self {
+        let mut attempts = if may_crash { 10 } else { 1 };
+        loop {
+            attempts -= 1;
+            match Conn::new(options.clone().stmt_cache_size(0)).await {
+                Err(error) if attempts > 0 && is_cut_off(&error) => {}
+                connection => {
+                    return Self {
+                        connection: connection.unwrap(),
+                        prepared: Vec::new(),
+                    };
+                }
+            }
         }
     }
 
@@ -122,6 +132,18 @@ impl Side {
             connection.info()
         ))
     }
+}
+
+/// Whether a crash can cause this error. It can cut a packet in two. `KILL`, which stands for it here, can also interrupt a statement.
+fn is_cut_off(error: &Error) -> bool {
+    matches!(
+        error,
+        Error::Io(_)
+            | Error::Server(mysql_async::ServerError {
+                code: 1317 | 1927,
+                ..
+            })
+    )
 }
 
 fn comparable(answer: Result<String, Error>) -> String {
@@ -177,7 +199,8 @@ pub async fn compare(
         };
         let commands =
             Vec::from_iter((0..GROUPS_IN_SESSION).flat_map(|_| dice.pick(&groups).split(" | ")));
-        let [mut through, mut direct] = [Side::open(&sides[0]).await, Side::open(&sides[1]).await];
+        let mut through = Side::open(&sides[0], !is_planned).await;
+        let mut direct = Side::open(&sides[1], false).await;
         let (mut done, mut in_doubt, mut server_id) = (Vec::new(), None, None);
         for command in commands {
             let number = dice.below(10);
@@ -213,10 +236,7 @@ pub async fn compare(
                     in_doubt = (!is_not_run).then_some((command, number));
                     break;
                 }
-                // A crash can cut a packet in two. `KILL`, which stands for it here, can also interrupt a statement.
-                Err(Error::Io(_) | Error::Server(mysql_async::ServerError { code: 1317, .. }))
-                    if !is_planned =>
-                {
+                Err(error) if !is_planned && is_cut_off(&error) => {
                     counts.ended_in_flight += 1;
                     in_doubt = Some((command, number));
                     break;
