@@ -18,6 +18,19 @@ const SERVED_WITHIN: Duration = Duration::from_secs(30);
 /// The hosts check their files every 5 s. Until then `status` has no advice for a fault that only an operator ends.
 const NOTICED_WITHIN: Duration = Duration::from_secs(8);
 
+/// Waits while a single fault lasts. Clients must be served within [`SERVED_WITHIN`] of its start, and again at the end of a longer fault.
+fn serves_during(judge: &Judge<'_>, lasts: Duration) -> Result<(), LabError> {
+    let (began, last_chance) = (Instant::now(), SERVED_WITHIN / 6);
+    let first_check = lasts.min(SERVED_WITHIN.saturating_sub(last_chance));
+    std::thread::sleep(first_check);
+    let in_time = judge.wait_served(SERVED_WITHIN.saturating_sub(first_check));
+    std::thread::sleep(lasts.saturating_sub(began.elapsed()));
+    if lasts > first_check {
+        return in_time.and_then(|()| judge.wait_served(last_chance));
+    }
+    in_time
+}
+
 /// Returns the violations.
 fn play(event: &Event, operator: Operator<'_>, judge: &Judge<'_>) -> Vec<String> {
     let (lab, mut results) = (operator.lab, Vec::new());
@@ -32,11 +45,10 @@ fn play(event: &Event, operator: Operator<'_>, judge: &Judge<'_>) -> Vec<String>
             let applied = fault.apply(lab);
             results.extend(action.is_none().then_some(applied));
             let lasts = Duration::from_secs(fault.seconds);
-            std::thread::sleep(lasts);
-            if action.is_none() {
-                results.push(
-                    judge.wait_served(SERVED_WITHIN.saturating_sub(lasts).max(SERVED_WITHIN / 6)),
-                );
+            if action.is_some() {
+                std::thread::sleep(lasts);
+            } else {
+                results.push(serves_during(judge, lasts));
             }
             results.push(fault.repair(lab));
             std::thread::sleep(NOTICED_WITHIN.saturating_sub(lasts));
