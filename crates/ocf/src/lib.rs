@@ -20,6 +20,7 @@ mod hook;
 mod mariadb;
 pub mod my_cnf;
 mod outdated;
+mod probe_port;
 mod route;
 mod server;
 mod sessions;
@@ -32,13 +33,14 @@ pub use writer::role as writer_role;
 
 use call::{Agent, Call, Code, Failure};
 
-const AGENTS: [&Agent; 8] = [
+const AGENTS: [&Agent; 9] = [
     &mariadb::AGENT,
     &galera::AGENT,
     &writer::AGENT,
     &route::AGENT,
     &connections::drain_agent::AGENT,
     &hook::AGENT,
+    &probe_port::AGENT,
     &connections::entrance::AGENT,
     &address::AGENT,
 ];

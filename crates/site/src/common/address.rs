@@ -140,25 +140,24 @@ pub fn provider_agent(site: &Site) -> Option<Agent> {
     let (name, parameters) = match (&settings.hook, settings.probe_port) {
         (Some(hook), _) => (
             "ocf:quorate:address-hook",
-            [
+            vec![
                 ("ip", site.virtual_address().to_string()),
                 ("program", hook.clone()),
             ],
         ),
+        // Debian 13's `azure-lb` has Bash syntax, runs under `sh`, and cannot start.
         (None, Some(port)) => (
-            "ocf:heartbeat:azure-lb",
-            [
-                ("nc", "/usr/bin/socat".to_owned()),
-                ("port", port.to_string()),
-            ],
+            "ocf:quorate:address-probe",
+            vec![("port", port.to_string())],
         ),
         (None, None) => return None,
     };
     Some(Agent {
         name: name.to_owned(),
         parameters: parameters
+            .into_iter()
             .map(|(name, value)| (name.to_owned(), value))
-            .into(),
+            .collect(),
     })
 }
 

@@ -66,6 +66,7 @@ pub fn is_new_enough(site: &Site, host: &str) -> Script {
         Kind::Galera => Some("address-drain"),
     };
     let agent = match agent {
+        _ if site.address_resource.probe_port.is_some() => Some("address-probe"),
         _ if crate::common::address::is_native(site) => Some("address"),
         _ if site.entrances.is_some() => Some("entrance"),
         _ if site.address_resource.hook.is_some() => Some("address-hook"),
