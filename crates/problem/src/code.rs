@@ -187,6 +187,7 @@ codes! {
         GaleraNotReplicated = "galera-not-replicated", Separate, "A table uses MyISAM, Aria or MEMORY, so only one server has its rows";
         GaleraDefinersMissing = "galera-definers-missing", Separate, "The account as which a view, trigger, routine or event runs does not exist";
         GaleraEventsIdle = "galera-events-idle", Separate, "A scheduled event does not run, because the writer was lost before it recorded whether the event is enabled";
+        GaleraProcedureUnfinished = "galera-procedure-unfinished", Separate, "A repair or a restore is running, or was interrupted. Its constraints keep servers or backups stopped until it has ended";
         GaleraProblem = "galera-problem", Fault, "A server with a later version reports a problem that this version has no code for";
     }
     Upkeep {

@@ -46,3 +46,5 @@ pub mod treatment;
 pub mod unrecorded;
 mod watchdog;
 pub mod when;
+
+pub use problems::procedures::{REPAIR_PREFIX, RESTORE_PREFIX};

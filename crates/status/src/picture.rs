@@ -273,6 +273,7 @@ impl Picture {
         problems::add_resources(&mut blocked, state, local, &resources, &failures);
         let galera = Galera::all(state, &standing, local.has_quorum);
         blocked.splice(0..0, galera.iter().flat_map(|it| it.blocked.clone()));
+        blocked.extend(problems::procedures::unfinished(state));
         let backups = Backups::of(state, local.wall_ms);
         blocked.extend(backups.iter().flat_map(|it| it.blocked.clone()));
         let credentials = Credentials::of(state, &nodes, local.wall_ms);

@@ -2,6 +2,7 @@
 
 mod causes;
 mod cluster;
+pub(crate) mod procedures;
 mod resources;
 
 pub(crate) use causes::link;

@@ -75,7 +75,7 @@ pub fn run(config: &Path, context: &Context) -> Result {
     let all_contents = roster.contents(&state, &cluster);
     let holds = Holds {
         context,
-        prefix: "database-repair",
+        prefix: quorate_status::REPAIR_PREFIX,
         galera: Some(roster.clone()),
         node: node.clone(),
     };

@@ -52,7 +52,7 @@ impl<'a> InPlace<'a> {
         let (galera, node) = (Roster::named(&state, &config.database.resource), local.name);
         let holds = Holds {
             context,
-            prefix: "database-restore",
+            prefix: quorate_status::RESTORE_PREFIX,
             galera,
             node,
         };
