@@ -55,6 +55,12 @@ fn play(event: &Event, operator: Operator<'_>, judge: &Judge<'_>) -> Vec<String>
         }
         action.map_or(Ok(true), |it| it.join().expect("an action does not panic"))
     });
+    // The cluster carries out a request that it has accepted, such as a fencing, also if the command was interrupted.
+    if (event.action.as_ref()).is_some_and(|action| action.interrupt_ms.is_some())
+        && !matches!(performed, Ok(true))
+    {
+        std::thread::sleep(NOTICED_WITHIN);
+    }
     results.push(advice::recover(
         operator,
         event
