@@ -5,8 +5,7 @@ use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::time::Duration;
 
-use quorate_core::api::network::Withdrawal;
-use quorate_core::api::service::{Condition, ConditionKind, Verdict};
+use quorate_core::api::service::{Condition, ConditionKind};
 use quorate_model::services::statistics::{self, Row};
 use quorate_node::clock;
 use quorate_probe::settings::{PROXY, Proxy, READ_SECTION, Request, Service};
@@ -16,6 +15,7 @@ use quorate_status::galera::roster::Roster;
 
 use crate::board::{Board, Place, condition};
 use crate::decide::Lasting;
+use crate::decide::balance::{self, Instance, Share};
 use crate::probes::Series;
 
 const EVERY: Duration = Duration::from_millis(500);
@@ -109,7 +109,7 @@ fn held_down(board: &Board, rows: &[Row], down: &mut BTreeMap<String, Lasting>) 
     conditions
 }
 
-/// HAProxy sends `SECTION HOST`, and gets a weight. A weight of 0 ends no session, and leaves an operator's own settings alone.
+/// HAProxy sends `SECTION HOST`, and gets that instance's [`Share`].
 pub fn answer_agent_checks(board: &Board, proxy: &Proxy) -> Result<(), String> {
     let failed = |error| format!("cannot listen at {}: {error}", proxy.agent);
     for stream in TcpListener::bind(proxy.agent).map_err(failed)?.incoming() {
@@ -122,62 +122,27 @@ fn answer(board: &Board, mut stream: &TcpStream) -> io::Result<()> {
     stream.set_read_timeout(Some(EVERY))?;
     let mut line = String::new();
     BufReader::new(stream.take(512)).read_line(&mut line)?;
-    let percent = || {
+    let share = || {
         let (section, host) = line.trim().split_once(' ')?;
-        let (view, name) = (board.view()?, &service_of(board, section)?.name);
-        if section == READ_SECTION {
-            let roster = Roster::named(&view.state, &service_of(board, section)?.resource)?;
-            if roster.writer(&view.state).as_deref() == Some(host) {
-                return Some(0);
-            }
-        }
-        let reports = view.reports();
-        let (answering, instance) = (
-            reports.answering(name),
-            &reports.from(host)?.service(name)?.instance,
-        );
-        if instance
-            .as_ref()
-            .is_some_and(|it| it.verdict == Verdict::Fails)
-            && !answering.is_empty()
-        {
-            return Some(0);
-        }
-        // A host that still loads other services answers slowly. With a weight of 1 it takes over at once if the others stop.
-        let is_starting = |host: &str| {
-            let is_started =
-                |resource: &str| view.state.holders_of(resource).any(|it| it.0.0 == host);
-            reports
-                .from(host)
-                .into_iter()
-                .flat_map(|it| &it.services)
-                .any(|it| {
-                    it.is_hosted
-                        && is_started(&it.resource)
-                        && it
-                            .instance
-                            .as_ref()
-                            .is_none_or(|it| it.verdict == Verdict::Starting)
-                })
+        let (view, service) = (board.view()?, service_of(board, section)?);
+        let is_api = service.as_clients().next().is_some_and(|(_, target)| {
+            matches!(target.request, Request::Token | Request::Http { .. })
+        });
+        let instance = Instance {
+            service: &service.name,
+            host,
+            is_api,
         };
-        let is_api = matches!(
-            service_of(board, section)?.as_clients().next()?.1.request,
-            Request::Token | Request::Http { .. }
-        );
-        (is_api && is_starting(host) && answering.iter().any(|it| !is_starting(it))).then_some(1)
+        let share = balance::share(&view.state, &view.reports(), &view.local.name, instance);
+        // The port for reads spares the writer.
+        let is_spared = section == READ_SECTION
+            && Roster::named(&view.state, &service.resource)
+                .is_some_and(|roster| roster.writer(&view.state).as_deref() == Some(host));
+        Some(if is_spared && share != Share::LeftOut {
+            Share::Drained
+        } else {
+            share
+        })
     };
-    // A host with a bad network also loses the sessions that it has, if another one can take them.
-    let is_left_out = || {
-        let (section, host) = line.trim().split_once(' ')?;
-        let (view, name) = (board.view()?, &service_of(board, section)?.name);
-        let reports = view.reports();
-        let is_bad = reports.from(host)?.withdrawal == Some(Withdrawal::BadNetwork);
-        Some(is_bad && !reports.answering(name).is_empty() && host != view.local.name)
-    };
-    let state = if is_left_out() == Some(true) {
-        "down"
-    } else {
-        "up"
-    };
-    stream.write_all(format!("{state} {}%\n", percent().unwrap_or(100)).as_bytes())
+    stream.write_all(share().unwrap_or(Share::Full).reply().as_bytes())
 }

@@ -1,6 +1,7 @@
 //! The decisions. They get the time and the reports as arguments.
 
 pub mod address;
+pub mod balance;
 pub mod changes;
 pub mod conversion;
 pub mod divergence;
