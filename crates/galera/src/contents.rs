@@ -177,7 +177,9 @@ pub fn problems(resource: &str, all: &[(&str, Contents)], writer: Option<&str>) 
             format!(
                 "scheduled events do not run, because it is not known whether they are enabled: {events}"
             ),
-            fix!("run `ALTER EVENT` with ENABLE or DISABLE for each on {first}"),
+            fix!(
+                "run `ALTER EVENT` with ENABLE or DISABLE for each on {first}; name its DEFINER, or it runs as your account afterwards"
+            ),
         );
     }
     problems
