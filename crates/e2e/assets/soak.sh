@@ -37,6 +37,11 @@ open_tables() {
     ! grep . <<<"$damaged" >&2
 }
 
+# Decides that the writer's events of unknown state are disabled.
+disable_idle_events() {
+    mariadb -Ne "SELECT CONCAT('ALTER DEFINER = ', definer, ' EVENT ', db, '.', name, ' DISABLE;') FROM mysql.event WHERE status = 'SLAVESIDE_DISABLED'" | mariadb
+}
+
 # Prints how a restore differs from this server's data at the same transaction.
 compare_restore() {
     set -e

@@ -4,12 +4,13 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use quorate_lab::{Host, LabError};
-use quorate_problem::Purpose;
+use quorate_problem::{Code, Purpose};
 use serde_json::{Value, json};
 
 use super::action::Operator;
 use crate::saved::is_healthy;
-use crate::wait::failure;
+use crate::soak_script;
+use crate::wait::{describe, failure};
 
 /// Advice is followed once it has been shown for this long, and again after the same time.
 const STEADY: Duration = Duration::from_secs(20);
@@ -46,6 +47,12 @@ fn commands(status: &Value) -> Vec<(&str, Option<&str>)> {
         .collect()
 }
 
+/// Whether `status` asks if a scheduled event should run. That advice has no command, because only an operator knows.
+fn asks_about_events(status: &Value) -> bool {
+    let mut problems = status["blocked"].as_array().into_iter().flatten();
+    problems.any(|problem| problem["code"] == Code::GaleraEventsIdle.as_str())
+}
+
 /// Waits until the site is whole on all hosts. `sequel` is repeated until it succeeds.
 pub fn recover(operator: Operator<'_>, mut sequel: Option<String>) -> Result<(), LabError> {
     let (hosts, mut deadline, mut shown) = (
@@ -80,6 +87,15 @@ pub fn recover(operator: Operator<'_>, mut sequel: Option<String>) -> Result<(),
         }
         if is_whole {
             return Ok(());
+        }
+        if all.iter().any(|it| asks_about_events(&it.1))
+            && let Ok(writer) = operator.writer()
+        {
+            let answered = soak_script(writer, "disable_idle_events").map_err(describe);
+            eprintln!(
+                "       {}: disabled its idle events: {answered:?}",
+                writer.name()
+            );
         }
         due.extend(sequel.clone().map(|it| (it, lead)));
         for (asked, status) in &all {
