@@ -11,6 +11,8 @@ use serde::{Deserialize, Serialize};
 pub const FILE: &str = "/etc/quorate/watch.toml";
 /// The name of the database's service.
 pub const DATABASE: &str = "database";
+/// The service at the port for reads.
+pub const DATABASE_READS: &str = "database reads";
 /// HAProxy's section for reads of the database.
 pub const READ_SECTION: &str = "galera-read";
 /// Has a link into the data directory of each resource that must not start without its data.

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use quorate_probe::settings::DATABASE_READS;
+
 use super::round::Round;
 use crate::file::Role;
 use crate::host::{Script, cmd};
@@ -31,11 +33,14 @@ impl Round<'_> {
     /// Waits until a new client gets each service that was served before the run.
     fn wait_served(&self) -> Result<()> {
         let (run, seen) = (&self.run, &self.run.seen);
+        // The probes learn of a new port before HAProxy opens it. The end of the run checks that one.
+        let reads_move = seen.changed().any(|key| key == "galera.read_port");
         let served = self
             .status
             .services
             .iter()
-            .filter(|service| service.state == Serving::Served);
+            .filter(|service| service.state == Serving::Served)
+            .filter(|service| !(reads_move && service.name == DATABASE_READS));
         let served = Vec::from_iter(served.map(|service| service.name.as_str()));
         // The probes use TLS before the services do.
         let begins_tls = seen

@@ -254,7 +254,7 @@ impl Service for Galera {
         all.services.push(mariadb::probed(site, RESOURCE, own));
         if let Some(port) = site.galera.read_port {
             let reads = probes::Service {
-                name: "database reads".to_owned(),
+                name: probes::DATABASE_READS.to_owned(),
                 needs: vec![probes::DATABASE.to_owned()],
                 sections: vec![probes::READ_SECTION.to_owned()],
                 ..mariadb::probed(site, RESOURCE, own)
