@@ -104,7 +104,7 @@ mod tests {
     /// The share of the broker on `silent`, which sends no report, while the one on `own` has this verdict.
     fn share_of_silent(node: NodeStatus, own_verdict: Verdict) -> Share {
         let mut state = ClusterState::default();
-        state.nodes.insert("silent".into(), node.into());
+        state.nodes.insert("silent".into(), node);
         let broker = ServiceReport {
             name: "messages".to_owned(),
             instance: Some(Finding {
