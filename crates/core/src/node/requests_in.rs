@@ -30,7 +30,9 @@ impl Node {
     /// A request of a client or of another node.
     pub(super) fn request(&mut self, origin: Origin, request: Request, out: &mut Outbox) {
         if let Request::Remove { node, .. } = &request
-            && let Some(refusal) = self.why_it_must_stay(node)
+            && let Some(refusal) = self
+                .why_it_cannot_leave(node)
+                .or_else(|| self.why_it_must_stay(node))
         {
             return self.requests.refuse(origin, refusal, out);
         }
@@ -61,6 +63,17 @@ impl Node {
                 Err(refusal) => out.answers.push((id, *refusal)),
             },
         }
+    }
+
+    /// Once a node's lease has ended, the leader no longer counts its leased resources, although they may still run.
+    /// After its removal nothing would stop them, so the node checks that itself.
+    fn why_it_cannot_leave(&self, node: &NodeName) -> Option<Response> {
+        if *node != self.name || self.service_lease().is_none() {
+            return None;
+        }
+        let held = Vec::from_iter(self.held_here());
+        let (node, resources) = (node.clone(), held.join(", "));
+        (!held.is_empty()).then(|| Refusal::HasResources { node, resources }.into())
     }
 
     /// While another machine is being switched off, who goes may be the only one to know of that, or be needed for a quorum afterwards.

@@ -1,6 +1,7 @@
 //! A node loses power together with its BMC.
 
-use quorate_core::api::admin::{Lifetime, Request, Switch};
+use quorate_core::api::admin::{Lifetime, Request, Response, Switch};
+use quorate_core::api::reason::RefusalCode;
 use quorate_core::api::start::Timing;
 
 use crate::Cluster;
@@ -133,4 +134,38 @@ fn the_watchdog_counts_after_the_devices_have_failed() {
     let mut cluster = after_pulled_cord(&THREE, "property watchdog-fallback=true", "n2");
     cluster.run(25_000);
     assert!(cluster.at("disk start n1") > cluster.at("power of n2 is gone") + 15_000);
+}
+
+#[test]
+fn a_node_that_has_lost_its_lease_does_not_leave_with_running_resources() {
+    let proxies = "primitive proxy Dummy meta requires=lease op monitor interval=1s
+clone proxies proxy
+";
+    let text = String::from_iter(THREE.iter().map(device)) + proxies;
+    let mut cluster = Cluster::with_timing(&THREE, &text, Timing::default());
+    cluster.run(6_000);
+    let leader = cluster.hosts["n1"]
+        .node
+        .as_ref()
+        .unwrap()
+        .local_view()
+        .leader;
+    let name = if leader == Some("n3".into()) {
+        "n2"
+    } else {
+        "n3"
+    };
+    cluster.dead_bmcs.insert(format!("st-{name}"));
+    let frozen = cluster.hosts.get_mut(name).unwrap().node.take();
+    cluster.run(4_000);
+    assert!(cluster.state("n1").nodes[name].is_released());
+
+    cluster.hosts.get_mut(name).unwrap().node = frozen;
+    let reply = cluster.ask(name, Request::remove(name.into(), String::new()));
+    assert_eq!(
+        reply.as_ref().and_then(Response::refusal),
+        Some(RefusalCode::HasResources),
+        "{reply:?}"
+    );
+    assert!(cluster.state("n1").members.contains_key(name));
 }
