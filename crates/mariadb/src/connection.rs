@@ -1,7 +1,7 @@
 //! Blocking queries.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use mysql_async::prelude::Queryable;
 use mysql_async::{Conn, OptsBuilder, Row, Value};
@@ -10,6 +10,9 @@ use crate::{Login, Result, account};
 
 /// Global settings that must not apply to Quorate's sessions.
 const SESSION: &str = "SET wsrep_sync_wait = 0, autocommit = 1, sql_mode = '', max_statement_time = 0, sql_safe_updates = 0, sql_select_limit = 18446744073709551615";
+
+/// Far longer than a login through the socket of a working server takes.
+const FIRST_LOGIN_LIMIT: Duration = Duration::from_millis(500);
 
 /// Why a statement failed.
 #[derive(Debug, thiserror::Error)]
@@ -165,6 +168,20 @@ impl Database {
         Ok(database)
     }
 
+    /// Connects now. A login that gets no answer is begun again on a new connection, each time with twice the patience.
+    ///
+    /// A stuck handshake would otherwise last until the server's `connect_timeout`, while a new one may pass at once.
+    pub fn log_in(&mut self, limit: Duration) -> Result {
+        let (began, mut patience) = (Instant::now(), FIRST_LOGIN_LIMIT);
+        loop {
+            let left = limit.saturating_sub(began.elapsed());
+            match self.query(SESSION, patience.min(left)) {
+                Err(SqlError::NoAnswer(_)) if patience < left => patience *= 2,
+                answer => return answer.map(drop),
+            }
+        }
+    }
+
     /// Logs in once more, and keeps the present connection.
     pub fn test_login(&mut self, limit: Duration) -> Result {
         self.in_new_session(|it| it.query("DO 1", limit).map(drop))
@@ -306,5 +323,37 @@ impl Database {
 impl Drop for Database {
     fn drop(&mut self) {
         self.close();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::Write;
+    use std::os::unix::net::UnixListener;
+
+    use super::*;
+
+    /// The beginning of a packet whose rest never comes.
+    const UNFINISHED: &[u8] = b"\x17\x03\x03\x00\x13";
+    /// Error 1040, in the place of the greeting.
+    const REFUSAL: &[u8] = b"\x0d\x00\x00\x00\xff\x10\x04#08004full";
+
+    #[test]
+    fn a_stuck_login_is_begun_again() {
+        let directory = tempfile::tempdir().unwrap();
+        let socket = directory.path().join("socket");
+        let listener = UnixListener::bind(&socket).unwrap();
+        // The connections stay open until the thread is joined.
+        let server = std::thread::spawn(move || {
+            [UNFINISHED, REFUSAL].map(|bytes| {
+                let (mut client, _) = listener.accept().unwrap();
+                client.write_all(bytes).unwrap();
+                client
+            })
+        });
+        let mut database = Database::new(socket.to_str().unwrap(), "root", None).unwrap();
+        let error = database.log_in(Duration::from_secs(60)).unwrap_err();
+        assert!(matches!(error, SqlError::Refused(_)), "{error}");
+        server.join().unwrap();
     }
 }

@@ -66,6 +66,7 @@ pub fn role(resource: &str) -> Role {
 
 /// Returns when the server has applied all that the former writer has committed, which may include a long schema change.
 fn catch_up(call: &Call, database: &mut Database) -> Outcome {
+    database.log_in(call.remaining())?;
     database.query("SET wsrep_sync_wait = 1", call.remaining())?;
     loop {
         let limit = call.remaining().saturating_sub(STATEMENT_LIMIT);
