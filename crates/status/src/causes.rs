@@ -1,11 +1,11 @@
 //! The causes of a cluster's problems, as its owner is told of them.
 
-use quorate_core::state::ClusterState;
+use quorate_core::state::{ClusterState, Presence};
 use quorate_problem::{Area, Code, Fix, Folded, Problem, Role, Severity, Subject, fix};
 
 use crate::incidents::{self, Outcome};
 use crate::picture::{NodeLine, Picture};
-use crate::services::Serving;
+use crate::services::{Network, Serving};
 
 /// For this long after an operator's action, a missing server is taken for its result.
 const AFTER_ACTION_MS: i64 = 20_000;
@@ -47,6 +47,8 @@ pub enum Intent {
     None,
     /// It follows an action, and should end by itself.
     Passing,
+    /// A daemon has stopped, and its host still runs. In a reboot, that lasts only seconds.
+    Doubtful,
     /// It lasts as long as a standby or a maintenance.
     Lasting,
 }
@@ -108,7 +110,7 @@ fn of_offline(node: &NodeLine) -> Problem {
 }
 
 /// All causes that this host can see.
-pub fn all(state: &ClusterState, picture: &Picture) -> Vec<Cause> {
+pub fn all(state: &ClusterState, picture: &Picture, network: &Network<'_>) -> Vec<Cause> {
     let latest = incidents::all(state)
         .pop()
         .filter(|incident| !incident.is_failure);
@@ -119,6 +121,10 @@ pub fn all(state: &ClusterState, picture: &Picture) -> Vec<Cause> {
     });
     let is_set_aside = |node: &NodeLine| {
         node.modes.is_standby && !node.modes.is_standby_on_fail || node.modes.is_maintenance
+    };
+    let has_left = |node: &NodeLine| {
+        let status = state.nodes.get(node.name.as_str());
+        status.is_some_and(|status| status.presence == Presence::Left)
     };
     let is_stopped = picture
         .services
@@ -135,14 +141,8 @@ pub fn all(state: &ClusterState, picture: &Picture) -> Vec<Cause> {
             _ if is_symptom && is_stopped => Intent::Lasting,
             _ if is_critical || problem.code.role() == Role::Separate => Intent::None,
             Some(node) if is_set_aside(node) => Intent::Lasting,
-            Some(node)
-                if node.modes.is_shutting_down
-                    || state.nodes.get(node.name.as_str()).is_some_and(|status| {
-                        status.presence == quorate_core::state::Presence::Left
-                    }) =>
-            {
-                Intent::Passing
-            }
+            Some(node) if has_left(node) && network.answers(&node.name) => Intent::Doubtful,
+            Some(node) if has_left(node) || node.modes.is_shutting_down => Intent::Passing,
             _ if is_symptom && picture.is_maintenance => Intent::Lasting,
             Some(node) if is_symptom && follows_action && node.is_online => Intent::Passing,
             _ => Intent::None,

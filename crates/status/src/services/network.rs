@@ -20,11 +20,22 @@ impl<'a> Network<'a> {
 
     /// Each path to one of these hosts, with the host that has measured it.
     pub fn paths(&self) -> impl Iterator<Item = (&'a str, &'a Path)> + Clone {
-        let all = self.hosts.iter().flat_map(|(host, report)| {
+        self.measured()
+            .filter(|(_, path)| self.hosts.iter().any(|(host, _)| *host == path.peer))
+    }
+
+    /// The same with the paths to hosts that have no report.
+    fn measured(&self) -> impl Iterator<Item = (&'a str, &'a Path)> + Clone {
+        self.hosts.iter().flat_map(|(host, report)| {
             let paths = report.network.iter().flat_map(|network| &network.paths);
             paths.map(move |path| (*host, path))
-        });
-        all.filter(|(_, path)| self.hosts.iter().any(|(host, _)| *host == path.peer))
+        })
+    }
+
+    /// Whether a host answers pings. It needs no report of its own.
+    pub fn answers(&self, host: &str) -> bool {
+        self.measured()
+            .any(|(_, path)| path.peer == host && path.state == PathState::Good)
     }
 
     fn bad(&self) -> impl Iterator<Item = (&'a str, &'a Path)> + Clone {
@@ -186,6 +197,17 @@ mod tests {
                 (blamed, problems),
                 "{lost}"
             );
+        }
+    }
+
+    #[test]
+    fn a_host_without_a_report_can_still_answer() {
+        for (lost, unmeasured, answers) in
+            [("", "", true), ("ac bc", "", false), ("", "ac bc", false)]
+        {
+            let reports = reports(lost, unmeasured);
+            let network = Network::new(HOSTS.into_iter().zip(&reports).take(2));
+            assert_eq!(network.answers("c"), answers, "{lost}/{unmeasured}");
         }
     }
 

@@ -47,6 +47,7 @@ struct Episode {
     began_ms: i64,
     seen_ms: i64,
     critical_since_ms: Option<i64>,
+    doubtful_since_ms: Option<i64>,
     excused_until_ms: i64,
     /// Since when it should have been told.
     due_ms: Option<i64>,
@@ -110,7 +111,8 @@ impl Tracker {
                 let told_before = own
                     .map(|(key, notice)| (key.clone(), notice.number - u64::from(notice.is_open)))
                     .collect();
-                let excused_until_ms = if cause.intent == Intent::Passing {
+                let excused_until_ms = if matches!(cause.intent, Intent::Passing | Intent::Doubtful)
+                {
                     now_ms + PLANNED_MS
                 } else {
                     0
@@ -120,6 +122,7 @@ impl Tracker {
                     began_ms: now_ms,
                     seen_ms: now_ms,
                     critical_since_ms: None,
+                    doubtful_since_ms: None,
                     excused_until_ms,
                     due_ms: None,
                     told_before,
@@ -134,9 +137,13 @@ impl Tracker {
             }
             episode.critical_since_ms = (cause.is_critical && cause.intent == Intent::None)
                 .then(|| episode.critical_since_ms.unwrap_or(now_ms));
-            let is_due = episode
-                .critical_since_ms
-                .is_some_and(|since| now_ms - since >= CRITICAL_MS)
+            episode.doubtful_since_ms = (cause.intent == Intent::Doubtful)
+                .then(|| episode.doubtful_since_ms.unwrap_or(now_ms));
+            let has_lasted = |since_ms: Option<i64>, limit_ms| {
+                since_ms.is_some_and(|since| now_ms - since >= limit_ms)
+            };
+            let is_due = has_lasted(episode.critical_since_ms, CRITICAL_MS)
+                || has_lasted(episode.doubtful_since_ms, WARNING_MS)
                 || now_ms >= episode.excused_until_ms.max(episode.began_ms + WARNING_MS);
             episode.due_ms = episode.due_ms.or(is_due.then_some(now_ms));
             (episode.cause, episode.seen_ms) = (cause, now_ms);
@@ -330,6 +337,21 @@ mod tests {
             ),
             []
         );
+    }
+
+    #[test]
+    fn a_stopped_daemon_is_told_only_if_its_host_keeps_running() {
+        let stopped = |second| (second < 100).then(|| cause(Intent::Doubtful));
+        assert_eq!(
+            play(stopped, |_, _| true),
+            [(30, Event::Began), (115, Event::Ended)]
+        );
+        let rebooted = |second| match second {
+            0..20 | 300..320 => Some(cause(Intent::Doubtful)),
+            20..300 => Some(cause(Intent::Passing)),
+            _ => None,
+        };
+        assert_eq!(play(rebooted, |_, _| true), []);
     }
 
     #[test]

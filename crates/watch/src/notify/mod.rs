@@ -12,6 +12,7 @@ use quorate_node::clock;
 use quorate_probe::settings::Notify;
 use quorate_status::causes;
 use quorate_status::picture::Picture;
+use quorate_status::services::Reports;
 
 use crate::board::{Board, Place};
 use crate::cluster::{self, View};
@@ -89,7 +90,8 @@ impl Sender {
         let causes = if self.sees_service_elsewhere(&view) {
             Vec::new()
         } else {
-            causes::all(&view.state, &picture)
+            let network = Reports::of(&view.state, &view.local).network();
+            causes::all(&view.state, &picture, &network)
         };
         self.tracker
             .observe(causes, view.local.has_quorum, &self.told, now_ms);
