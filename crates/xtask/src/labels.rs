@@ -15,6 +15,8 @@ pub const ALL: &[Label] = &[
     tests("first-site", "The README's site: an import, a lost host, a dropped table", &[LAB, SITE], &["e2e/first_site::"]),
     tests("database-operations", "A new account, a reboot, an update and a rebuild", &[LAB, SITE], &["e2e/database_site::a_"]),
     tests("database-accounts", "Changed accounts, scheduled events, and a failing switchover", &[LAB, SITE], &["e2e/served::database::accounts"]),
+    tests("entrances-drivers", "Each language's driver with a list of hosts and with one DNS name, while a zone is cut off",
+        &[LAB, SITE], &["e2e/served::connect::entrances::"]).preparing(install::ensure_npm),
     tests("database-connect", "Each language's driver, DNS names, and exceptions from TLS", &[LAB, SITE], &["e2e/served::connect::"]).preparing(install::ensure_npm),
     tests("client-addresses", "The shortcut, the PROXY header, and accounts from before them", &[LAB, SITE], &["e2e/served::connector::the_server_sees"]),
     tests("planned-moves", "Applications that connect for each request, through planned work", &[LAB, SITE], &["e2e/served::connector::without_a"]),

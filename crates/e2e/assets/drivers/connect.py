@@ -14,6 +14,9 @@ from django.conf import settings
 
 def connect(driver: str) -> Any:
     if driver == "PyMySQL":
+        # Only the settings with a list of hosts have this function.
+        if hasattr(database, "connect"):
+            return database.connect(pymysql)
         return pymysql.connect(**database.PYMYSQL)
     if driver == "mysqlclient":
         return MySQLdb.connect(**database.MYSQLCLIENT)

@@ -58,6 +58,21 @@ pub fn servers(site: &Site, port: u16) -> Vec<Destination> {
     }
 }
 
+/// How long a driver waits for one address before it tries the next. `None` leaves the driver's default.
+///
+/// A name may be that of a load balancer, where there is no next address, so its time covers the wait during a switchover.
+fn connect_timeout_s(site: &Site, servers: &[Destination]) -> Option<u32> {
+    match servers {
+        [_, _, ..] => Some(2),
+        [one] if site.way == Way::Entrances && is_name(one) => Some(5),
+        _ => None,
+    }
+}
+
+fn is_name(server: &Destination) -> bool {
+    server.host.parse::<std::net::IpAddr>().is_err()
+}
+
 /// The DNS name by which clients should connect.
 fn database_name(site: &Site) -> Option<&String> {
     site.security.as_ref()?.database_names.first()
@@ -98,13 +113,14 @@ pub fn files(site: &Site, secrets: &Secrets, user: &str) -> Vec<File> {
     let trusted = security::authorities::trusted(secrets).concat();
     let has_tls = site.tls().is_offered();
     let values = json!({
-        "has_name": servers[0].host.parse::<std::net::IpAddr>().is_err(),
+        "has_name": is_name(&servers[0]),
         "host": servers[0].host,
         "host_in_url": servers[0].host_in_url,
         "port": servers[0].port,
         // With several, a client tries one after the other.
         "hosts": (servers.len() > 1).then(|| Vec::from_iter(servers.iter().map(|server| &server.host))),
         "hosts_in_url": Vec::from_iter(servers.iter().map(|server| &server.host_in_url)),
+        "timeout_s": connect_timeout_s(site, &servers),
         "database": first_database(site, user),
         "user": user,
         "password": secrets.get(&mariadb::secret_of(user)),
@@ -142,7 +158,7 @@ pub fn files(site: &Site, secrets: &Secrets, user: &str) -> Vec<File> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::blueprint::tests::database_example;
+    use crate::blueprint::tests::{database_example, without_address};
     use crate::services::tests::{inputs, with_exceptions, without};
 
     /// The lab test connects with these files.
@@ -158,5 +174,21 @@ mod tests {
             }
         }
         insta::assert_snapshot!(text);
+    }
+
+    #[test]
+    fn a_name_with_several_addresses_needs_a_timeout() {
+        let example = without_address(false).replace("# name = ", "name = ");
+        let (site, secrets) = inputs(&example);
+        let files = files(&site.by(Way::Entrances), &secrets, "app");
+        for (path, line) in [
+            ("app.cnf", "connect-timeout = 5"),
+            ("app/database.py", "\"connect_timeout\": 5,"),
+            ("app/database.rb", "connect_timeout: 5,"),
+            ("app/database.go", "config.Timeout = 5 * time.Second"),
+        ] {
+            let file = files.iter().find(|file| file.path == path).unwrap();
+            assert!(file.text.contains(line), "{}", file.text);
+        }
     }
 }

@@ -37,6 +37,12 @@ pub struct Login {
     pub password: &'static str,
 }
 
+/// One line of `connect.sh`.
+struct Answer {
+    driver: String,
+    text: String,
+}
+
 pub struct Drivers {
     workstation: Workstation,
     root: PathBuf,
@@ -44,8 +50,8 @@ pub struct Drivers {
 }
 
 impl Drivers {
-    /// `names` resolve to the virtual address.
-    pub fn install(lab: &Lab, workstation: Workstation, names: &[&str]) -> Self {
+    /// `hosts` is the text of their `/etc/hosts`.
+    pub fn install(lab: &Lab, workstation: Workstation, hosts: &str) -> Self {
         let distribution = lab.distribution().unwrap().expect("the hosts are bare");
         let root = distribution.with_packages(&PACKAGES.map(String::from));
         let cache = std::path::absolute(target().join("drivers").join(MYSQL2)).unwrap();
@@ -54,8 +60,7 @@ impl Drivers {
             let mut install = command(["npm", "install", "--ignore-scripts", "--no-audit", MYSQL2]);
             run(install.arg("--prefix").arg(&cache)).unwrap();
         }
-        let hosts = format!("{VIRTUAL_ADDRESS} {}\n", names.join(" "));
-        workstation.write("hosts", &hosts).unwrap();
+        workstation.write("hosts", hosts).unwrap();
         Self {
             workstation,
             root: root.unwrap(),
@@ -72,27 +77,38 @@ impl Drivers {
     }
 
     /// What each driver gets with an account's files in a directory of `render --client`.
-    fn answers(&self, directory: &str, account: &str) -> Vec<String> {
+    fn answers(&self, directory: &str, account: &str) -> Vec<Answer> {
         let words = ["sh", "/srv/drivers/connect.sh", directory, account];
         let text = run(&mut self.command(&words)).unwrap();
         eprintln!("with the settings in {directory}:\n{text}");
         assert_eq!(text.lines().count(), DRIVERS);
         let answers = text.lines().filter_map(|line| line.split_once(": "));
-        answers.map(|(_, answer)| answer.to_owned()).collect()
+        Vec::from_iter(answers.map(|(driver, text)| Answer {
+            driver: driver.to_owned(),
+            text: text.to_owned(),
+        }))
     }
 
-    /// The account's database has its name.
+    /// The drivers that do not connect with TLS. The account's database has its name.
+    pub fn failing(&self, directory: &str, account: &str) -> Vec<String> {
+        let expected = format!("{account} {account} TLS");
+        let answers = self.answers(directory, account).into_iter();
+        Vec::from_iter(
+            answers.filter_map(|answer| (answer.text != expected).then_some(answer.driver)),
+        )
+    }
+
     pub fn all_connect(&self, directory: &str, account: &str) {
-        let expected = vec![format!("{account} {account} TLS"); DRIVERS];
-        assert_eq!(self.answers(directory, account), expected);
+        assert_eq!(self.failing(directory, account), [""; 0]);
     }
 
     /// The drivers have no common code for this error.
     pub fn all_reject_the_certificate(&self, directory: &str, account: &str) {
         for answer in self.answers(directory, account) {
             let error = answer
+                .text
                 .strip_prefix("failed: ")
-                .expect(&answer)
+                .expect(&answer.text)
                 .to_lowercase();
             assert!(error.contains("cert") || error.contains("ssl"), "{error}");
         }

@@ -1,6 +1,7 @@
 //! How applications connect: DNS names, the settings of `render --client`, exceptions from TLS, and refused logins in `status`.
 
 mod drivers;
+mod entrances;
 
 use std::time::Duration;
 
@@ -50,8 +51,8 @@ fn applications_connect_with_their_settings_or_by_an_exception() {
     write_site(&site, &first);
     site.up().unwrap();
     wait_healthy(&lab).unwrap();
-    let names = [FIRST_NAME, LATER_NAME, OTHER_NAME];
-    let drivers = &Drivers::install(&lab, site.workstation, &names);
+    let hosts = format!("{VIRTUAL_ADDRESS} {FIRST_NAME} {LATER_NAME} {OTHER_NAME}\n");
+    let drivers = &Drivers::install(&lab, site.workstation, &hosts);
     let scene = Scene {
         lab: &lab,
         judge: Judge::start(&lab, &program).unwrap(),
