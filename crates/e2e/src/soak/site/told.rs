@@ -5,7 +5,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use quorate_lab::{Host, Lab};
-use serde_json::Value;
+use quorate_problem::{Code, Role, Severity};
+use serde_json::{Value, json};
 
 use crate::driver::Mark;
 use crate::inbox::Message;
@@ -35,6 +36,19 @@ fn with_quorum(host: &Host) -> Option<Value> {
         .filter(|status| status["has_quorum"] == true)
 }
 
+/// Whether it is only the lost redundancy of an operator's standby. Planned work sends no message.
+fn is_planned(problem: &Value, status: &Value) -> bool {
+    let code = problem["code"].as_str().and_then(Code::named);
+    let mut nodes = status["nodes"].as_array().into_iter().flatten();
+    code.is_some_and(|code| code.role() == Role::Symptom)
+        && problem["severity"] == json!(Severity::Warning)
+        && nodes.any(|node| {
+            node["name"] == problem["node"]
+                && node["is_standby"] == true
+                && node["is_standby_on_fail"] == false
+        })
+}
+
 impl Problems {
     pub fn follow(lab: &Lab) -> Self {
         let all = Arc::<Mutex<Vec<Shown>>>::default();
@@ -50,11 +64,14 @@ impl Problems {
                     all.lock().unwrap_or_else(PoisonError::into_inner),
                     Mark::now().wall_s,
                 );
-                for problem in status["blocked"]
-                    .as_array()
-                    .into_iter()
-                    .flatten()
-                    .filter(|problem| problem["caused_by"].is_null())
+                for problem in
+                    status["blocked"]
+                        .as_array()
+                        .into_iter()
+                        .flatten()
+                        .filter(|problem| {
+                            problem["caused_by"].is_null() && !is_planned(problem, &status)
+                        })
                 {
                     let [code, what] = ["code", "what"]
                         .map(|key| problem[key].as_str().unwrap_or_default().to_owned());
@@ -140,6 +157,21 @@ mod tests {
     use super::*;
 
     #[test]
+    fn only_the_effect_of_a_standby_needs_no_message() {
+        let node = |name, is_standby| json!({"name": name, "is_standby": is_standby, "is_standby_on_fail": false});
+        let status = json!({"nodes": [node("a", true), node("b", false)]});
+        for (code, node, severity, expected) in [
+            (Code::GaleraServerMissing, "a", Severity::Warning, true),
+            (Code::GaleraServerMissing, "b", Severity::Warning, false),
+            (Code::GaleraServerMissing, "a", Severity::Critical, false),
+            (Code::FileChanged, "a", Severity::Warning, false),
+        ] {
+            let problem = json!({"code": code.as_str(), "node": node, "severity": severity});
+            assert_eq!(is_planned(&problem, &status), expected, "{problem}");
+        }
+    }
+
+    #[test]
     fn a_missing_a_repeated_and_an_unfinished_pair_are_violations() {
         let long = [Shown {
             code: "c".into(),
@@ -151,7 +183,7 @@ mod tests {
             let message = |&(id, event, at_s): &(u8, &str, f64)| Message {
                 channel: String::new(),
                 at_s,
-                body: serde_json::json!({"id": id, "event": event, "code": "c", "what": "w"}),
+                body: json!({"id": id, "event": event, "code": "c", "what": "w"}),
             };
             violations(&long, &Vec::from_iter(sent.iter().map(message))).len()
         };
