@@ -49,7 +49,7 @@ pub fn restore(
 ) -> Result<Lab, LabError> {
     let (name, options) = match services {
         Services::Database => ("rented", options.clone()),
-        Services::Keystone => ("rented-keystone", saved::with_openstack(options)),
+        Services::Keystone => ("rented-cloud", saved::with_openstack(options)),
     };
     saved::restore(name, &options, program, detection_ms, |lab| {
         let site = Site::open(lab, program)?;
