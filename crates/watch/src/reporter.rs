@@ -1,7 +1,7 @@
 //! The main loop: reports what is on the board, and acts on it.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use quorate_core::api::admin::{Access, Lifetime, Request};
 use quorate_core::api::network::Withdrawal;
@@ -18,7 +18,7 @@ use crate::board::{Board, Place};
 use crate::cluster::{self, View};
 use crate::decide::address::Candidacy;
 use crate::decide::restart::{Activity, Fault, Patience};
-use crate::decide::withdrawal::{Decider, Situation};
+use crate::decide::withdrawal::{Decider, Situation, is_site_changing};
 use crate::host;
 
 const TICK_MS: u64 = 250;
@@ -28,6 +28,7 @@ const REPEAT_MS: u32 = 10_000;
 
 struct Reporter {
     board: &'static Board,
+    started: SystemTime,
     candidacy: Candidacy,
     /// `None` before the first step.
     withdrawal: Option<Decider>,
@@ -41,6 +42,7 @@ struct Reporter {
 pub fn run(board: &'static Board) -> String {
     let mut reporter = Reporter {
         board,
+        started: SystemTime::now(),
         candidacy: Candidacy::default(),
         withdrawal: None,
         patience: BTreeMap::new(),
@@ -234,6 +236,10 @@ impl Reporter {
                 || problems
                     .any(|problem| problem.is_critical() && problem.code != Code::GaleraRouteDown)
         });
+        let is_changing = has_failures
+            && std::fs::metadata(settings::FILE)
+                .and_then(|file| file.modified())
+                .is_ok_and(|written| is_site_changing(self.started, written, SystemTime::now()));
         let now = Situation {
             name: &view.local.name,
             own,
@@ -241,7 +247,7 @@ impl Reporter {
             writer: galera
                 .as_ref()
                 .and_then(|cluster| cluster.writer.as_deref()),
-            is_attended: is_galera_attended,
+            is_attended: is_galera_attended || is_changing,
             detection_ms: self.board.settings.detection_ms,
         };
         let decider = self.withdrawal.as_mut()?;

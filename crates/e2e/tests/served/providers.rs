@@ -262,13 +262,8 @@ fn change_ways(services: Services) {
             "longest gap at the entrances: {:?}",
             balanced.longest_outage(began).length()
         );
-        assert_eq!(
-            (
-                balanced.errors_since(began).len(),
-                balanced.lost_rows().unwrap().len()
-            ),
-            (0, 0)
-        );
+        assert_eq!(balanced.errors_since(began), Vec::<String>::new());
+        assert_eq!(balanced.lost_rows().unwrap().len(), 0);
 
         scene.judge.wait_served(PATIENCE).unwrap();
         // Its clients had no address meanwhile, so only their losses count.

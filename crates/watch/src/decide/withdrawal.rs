@@ -1,5 +1,7 @@
 //! Whether this host leaves the virtual address and the database's writer to others.
 
+use std::time::{Duration, SystemTime};
+
 use quorate_core::api::network::Withdrawal;
 use quorate_core::api::service::{
     ConditionKind, Finding, Fitness, HostReport, Redundancy, ServiceReport, Verdict,
@@ -23,6 +25,20 @@ const UNSERVED_MS: u64 = 8_000;
 const TRIAL_MS: u64 = 7_000;
 /// One that has helped keeps the host behind the others for this long. Clients must be served as long before it tries again.
 const HELPED_MS: u64 = 60_000;
+/// How long `up` can take from writing the probes' settings to restarting them. After that, it has probably been interrupted.
+const CHANGE_MAX: Duration = Duration::from_secs(600);
+
+/// Whether `up` is changing the site. The probes then still have their earlier settings, and may ask for something that it has closed.
+pub fn is_site_changing(
+    probes_started: SystemTime,
+    settings_written: SystemTime,
+    now: SystemTime,
+) -> bool {
+    probes_started < settings_written
+        && now
+            .duration_since(settings_written)
+            .is_ok_and(|age| age < CHANGE_MAX)
+}
 
 /// What a host knows at one moment.
 pub struct Situation<'a> {
@@ -30,7 +46,7 @@ pub struct Situation<'a> {
     pub own: &'a HostReport,
     pub others: &'a [(&'a str, &'a HostReport)],
     pub writer: Option<&'a str>,
-    /// The cluster or an agent is already acting on a cause, or may not act at all.
+    /// The cluster, an agent or `up` is already acting on a cause, or the cluster may not act at all.
     pub is_attended: bool,
     pub detection_ms: u64,
 }
@@ -322,6 +338,16 @@ mod tests {
         assert_eq!(site.run(60, |_, host| host != 2), "");
         site.is_attended = true;
         assert_eq!(site.run(60, |_, _| false), "");
+    }
+
+    #[test]
+    fn a_site_is_changing_for_a_while_after_running_probes_get_new_settings() {
+        let at = |seconds| SystemTime::UNIX_EPOCH + Duration::from_secs(seconds);
+        let is_changing = |written, now| is_site_changing(at(100), at(written), at(now));
+        assert!(is_changing(200, 230));
+        assert!(!is_changing(90, 230), "the probes have these settings");
+        assert!(!is_changing(200, 900), "`up` was interrupted");
+        assert!(!is_changing(5000, 230), "the clock was set back");
     }
 
     #[test]
