@@ -92,14 +92,16 @@ fn describe(all: &[RoundTrip<'_>]) -> Option<String> {
              us,
          }| format!("\n  {first} to {second}: {:.1} ms", ms(*us)),
     );
+    // Measured by `cargo xtask bench zones`: a commit grows by one and a half times the round trip.
+    let commit_us = longest_us.saturating_add(longest_us / 2);
     let cost = match longest_us {
         ..NEAR_US => {
             "The hosts are in one place, so the network adds little to a commit.".to_owned()
         }
-        us => format!(
+        _ => format!(
             "Each commit waits for about {:.0} ms, so one client or one busy row gets at most {} commits a second. More clients commit side by side.",
-            ms(us),
-            1_000_000 / us
+            ms(commit_us),
+            1_000_000 / commit_us
         ),
     };
     Some(format!(
@@ -175,6 +177,16 @@ mod tests {
     use crate::blueprint::tests::example;
     use crate::host::scripted::Scripted;
     use crate::services::tests::inputs;
+
+    #[test]
+    fn a_commit_takes_one_and_a_half_of_the_longest_round_trip() {
+        let trips = [(["a", "b"], 4_000), (["a", "c"], 20_000)];
+        let text = describe(&trips.map(|(hosts, us)| RoundTrip { hosts, us })).unwrap();
+        assert!(
+            text.contains("about 30 ms, so one client or one busy row gets at most 33 commits"),
+            "{text}"
+        );
+    }
 
     #[test]
     fn the_smallest_server_decides_unless_the_site_file_does() {
