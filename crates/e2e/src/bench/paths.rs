@@ -19,6 +19,9 @@ const WORKLOADS: [(&str, u16); 3] = [
     ("oltp_read_write", 8),
 ];
 const IDLE_CONNECTIONS: u64 = 200;
+/// The machine's speed drifts by more than the ways differ, so they take many short turns.
+const TURNS_IN_RUN: usize = 5;
+const TURN: &str = "--time=2";
 
 /// All clients use the other server's network, because the firewall admits no one else directly.
 pub fn measure(program: &Path, runs: u8) -> Result<(), LabError> {
@@ -60,7 +63,7 @@ pub fn measure(program: &Path, runs: u8) -> Result<(), LabError> {
             (host == "localhost")
                 .then(|| format!("--mysql-socket={}", connector.socket().display())),
         );
-        run(on_other().args(words).args(["--time=6", verb]))
+        run(on_other().args(words).args([TURN, verb]))
     };
     client(WORKLOADS[2], &own, "prepare")?;
     for workload in WORKLOADS {
@@ -68,7 +71,7 @@ pub fn measure(program: &Path, runs: u8) -> Result<(), LabError> {
         for (name, host, rules) in ways
             .into_iter()
             .cycle()
-            .take(ways.len() * usize::from(runs))
+            .take(ways.len() * TURNS_IN_RUN * usize::from(runs))
         {
             writer.shell(rules)?;
             rates
