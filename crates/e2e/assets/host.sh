@@ -59,11 +59,18 @@ yields() {
 # leads SERVER: whether it leads. Any other leader yields.
 leads() { [ "$(leader)" = "$1" ] || { yields && false; }; }
 
-# Loads a profile of AppArmor with what a server needs as its package sets it up.
+# Replaces the operator's AppArmor profile with one that has only what a server needs as its package sets it up.
 confine_mariadb() {
+    apparmor_parser -R /etc/apparmor.d/usr.sbin.mariadbd && mv /etc/apparmor.d/usr.sbin.mariadbd /root || return
     printf '%s\n' 'include <tunables/global>' 'profile mariadbd /usr/sbin/mariadbd flags=(attach_disconnected) {' \
         'include <abstractions/base>' 'include <abstractions/nameservice>' 'include <abstractions/user-tmp>' 'include <abstractions/openssl>' \
         'capability,' '/usr/sbin/mariadbd mr,' '/ r,' '/{etc/mysql,usr/share,proc,sys}/{,**} r,' '/etc/hosts.* r,' '/proc/*/task/*/comm rw,' \
         '/{var/lib/mysql,var/log/mysql,run/mysqld}/{,**} rwk,' 'include if exists <local/mariadbd>' '}' >/etc/apparmor.d/mariadbd &&
         apparmor_parser -r /etc/apparmor.d/mariadbd
+}
+
+# Takes that back.
+release_mariadb() {
+    apparmor_parser -R /etc/apparmor.d/mariadbd && rm /etc/apparmor.d/mariadbd &&
+        mv /root/usr.sbin.mariadbd /etc/apparmor.d && apparmor_parser -r /etc/apparmor.d/usr.sbin.mariadbd
 }

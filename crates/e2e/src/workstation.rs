@@ -409,7 +409,7 @@ impl Workstation {
         WayIn::of(&self.directory)
     }
 
-    /// Runs bash here, with the operator's program as `quorate`. Returns its output.
+    /// Runs bash here, with the operator's program as `quorate`. `$access` is the option with which `up` reaches the hosts. Returns its output.
     pub fn shell(
         &self,
         line: &str,
@@ -423,6 +423,7 @@ impl Workstation {
         run(command
             .envs(variables)
             .env("program", &self.program)
+            .env("access", self.access.join("="))
             .env("address", self.way_in().address))
     }
 

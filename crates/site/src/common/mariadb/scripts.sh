@@ -2,12 +2,15 @@
 
 # verify_server_options FILE: the server reads it as at a start, with an empty data directory.
 verify_server_options() {
-    local empty errors code=0
+    local options empty errors code=0
     command -v mariadbd >/dev/null || return 0
-    empty=$(mktemp -d)
+    # A copy, because the package's AppArmor profile lets the server read /tmp, but not /run.
+    options=$(mktemp -p /tmp)
+    cat "$1" >"$options"
+    empty=$(mktemp -d -p /tmp)
     chown mysql "$empty"
-    errors=$(mariadbd --defaults-file="$1" --datadir="$empty" --wsrep-on=OFF --help --verbose 2>&1 >/dev/null) || code=$?
-    rm -rf "$empty"
+    errors=$(mariadbd --defaults-file="$options" --datadir="$empty" --wsrep-on=OFF --help --verbose 2>&1 >/dev/null) || code=$?
+    rm -rf "$options" "$empty"
     [ $code = 0 ] || printf '%s\n' "$errors" | grep -vF -e '[Warning]' -e '[Note]'
     return $code
 }
