@@ -6,6 +6,7 @@ use quorate_core::state::ClusterState;
 use quorate_galera::Phase;
 use quorate_status::galera::{FlowControl, Galera, MemberLine};
 use quorate_status::picture::{Active, Picture};
+use quorate_status::services::Serving;
 use quorate_status::site::{self, BackEnd, BackEndState, Readings};
 use quorate_status::{duration, when};
 
@@ -75,13 +76,18 @@ pub fn servers(galera: &Galera, picture: &Picture) -> Panel {
 }
 
 fn database(galera: &Galera, picture: &Picture) -> Panel {
+    let is_unserved = (picture.services.iter())
+        .any(|line| line.name == "database" && line.state == Serving::NotServed);
     let row = |member: &MemberLine| {
         let is_online = picture
             .nodes
             .iter()
             .any(|it| it.name == member.node && it.is_online);
+        let is_writer = galera.writer.as_ref() == Some(&member.node);
         let shown = match member.state {
             _ if !is_online => state(Health::Bad, "offline"),
+            // A server that hangs keeps the state that it last reported.
+            Phase::Synced if is_writer && is_unserved => state(Health::Bad, "serves no clients"),
             Phase::Synced | Phase::Arbitrating => state(Health::Good, member.state_name()),
             Phase::NonPrimary => state(Health::Bad, member.state_name()),
             Phase::Stopped => state(Health::Idle, member.state_name()),
@@ -99,7 +105,7 @@ fn database(galera: &Galera, picture: &Picture) -> Panel {
             });
         let role = match member.state {
             _ if !is_online => "",
-            _ if galera.writer.as_ref() == Some(&member.node) => "writer",
+            _ if is_writer => "writer",
             Phase::Arbitrating => "arbitrator",
             phase if phase.is_serving() => "replica",
             _ => "",

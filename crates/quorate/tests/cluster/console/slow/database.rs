@@ -78,6 +78,7 @@ fn a_database_site_opens_with_its_database() {
     let hang = Fault::Hang("mariadbd".into());
     hang.inject(second).unwrap();
     browser.sees("#database-top", "Clients are NOT served");
+    browser.sees("#database-panels", "serves no clients");
     pictures(&mut browser, "database-outage");
     hang.repair(second).unwrap();
     Fault::PullCord.repair(first).unwrap();
