@@ -20,7 +20,7 @@ pub const ALL: &[Label] = &[
     tests("database-connect", "Each language's driver, DNS names, and exceptions from TLS", &[LAB, SITE], &["e2e/served::connect::"]).preparing(install::ensure_npm),
     tests("client-addresses", "The shortcut, the PROXY header, and accounts from before them", &[LAB, SITE], &["e2e/served::connector::the_server_sees"]),
     tests("planned-moves", "Applications that connect for each request, through planned work", &[LAB, SITE], &["e2e/served::connector::without_a"]),
-    tests("connect-moves", "Five applications behind `quorate connect`, through a hundred planned moves", &[LAB, SITE], &["e2e/served::connector::five_"]).preparing(install::ensure_npm),
+    tests("connect-moves", "Five applications behind `quorate connect`, through a hundred planned moves and four crashes", &[LAB, SITE], &["e2e/served::connector::five_"]).preparing(install::ensure_npm),
     tests("connect-crashes", "A ledger behind it, through a hundred crashes", &[LAB, SITE], &["e2e/served::connector::no_write"]),
     tests("connect-site", "Its systemd unit, and random sessions through switchovers", &[LAB, SITE, TESTS], &["e2e/served::connector::"]),
     tests("connect-drivers", "The test suites of MariaDB's C library and of PyMySQL, and a thousand random sessions", &[TESTS, &["mariadb-test", "python3-pip"]], &["e2e/connector::drivers::", "e2e/connector::a_thousand"]),

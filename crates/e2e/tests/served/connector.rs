@@ -49,6 +49,10 @@ impl Scene<'_> {
                     .unwrap(),
             );
         };
+        // `reboot` refuses while the backups' jobs are still following the last move.
+        self.tiebreaker()
+            .run(["quorate", "tool", "crm_resource", "--wait"])
+            .unwrap();
         // The applications make their requests at a steady pace, so each move begins at another moment of it.
         std::thread::sleep(Duration::from_millis(number as u64 * 370 % 1000));
         let way = match number {
@@ -76,7 +80,44 @@ impl Scene<'_> {
         way
     }
 
-    /// Makes planned moves under these applications, and asserts that none of their requests fails.
+    /// Kills the writer, or pulls its host's cord, and waits until the site is whole again.
+    fn crash_writer(&self, is_cord: bool, meanwhile: impl FnOnce()) {
+        let [writer, other] = self.roles();
+        let fault = match is_cord {
+            true => Fault::PullCord,
+            false => Fault::Kill("mariadbd".into()),
+        };
+        fault.inject(writer).unwrap();
+        until("the other server is the writer", || {
+            self.list("status", "galera")[0]["writer"] == other.name()
+        });
+        meanwhile();
+        if is_cord {
+            writer.plug_cord().unwrap();
+        }
+        self.quorate("cleanup");
+        wait_healthy(self.lab).unwrap();
+    }
+
+    /// Each application makes one request at a time, so a crash finds at most one in flight.
+    fn crashes_fail_only_requests_in_flight(&self, applications: &[Application]) {
+        let mut failures = Vec::new();
+        for is_cord in [false, true, false, true] {
+            self.crash_writer(is_cord, || ());
+            self.judge.wait_served(PATIENCE).unwrap();
+            let counts = self.judge.take_counts();
+            for name in applications.iter().map(|application| application.name()) {
+                let fault = if is_cord { "cord" } else { "kill" };
+                let line = format!("{fault}: {name}: {}", counts[name]);
+                eprintln!("{line}");
+                failures.extend((counts[name].failed > 1).then_some(line));
+            }
+        }
+        self.judge.approve("the crashes");
+        assert!(failures.is_empty(), "{failures:#?}");
+    }
+
+    /// Makes planned moves under these applications, and asserts that none of their requests fails. With a connector, crashes follow.
     fn moves_are_unnoticed(&self, applications: &[Application], has_connector: bool, moves: usize) {
         let workstation = self.workstation();
         workstation.share_access(self.tiebreaker()).unwrap();
@@ -121,6 +162,9 @@ impl Scene<'_> {
         }
         self.judge.approve("the moves");
         assert!(failures.is_empty(), "{failures:#?}");
+        if has_connector {
+            self.crashes_fail_only_requests_in_flight(applications);
+        }
     }
 }
 
@@ -208,27 +252,12 @@ fn no_write_is_applied_twice_in_a_hundred_crashes() {
                 .block_on(idle.query_drop("SET time_zone = '+03:00'"))
                 .unwrap();
             for number in 0..CRASHES {
-                let [writer, other] = scene.roles();
-                let is_cord = number % 5 == 4;
-                if is_cord {
-                    Fault::PullCord
-                } else {
-                    Fault::Kill("mariadbd".into())
-                }
-                .inject(writer)
-                .unwrap();
-                until("the other server is the writer", || {
-                    scene.list("status", "galera")[0]["writer"] == other.name()
+                scene.crash_writer(number % 5 == 4, || {
+                    let answer: Option<String> = runtime
+                        .block_on(idle.exec_first("SELECT CONCAT(@@time_zone, ?)", (number,)))
+                        .unwrap();
+                    assert_eq!(answer, Some(format!("+03:00{number}")));
                 });
-                let answer: Option<String> = runtime
-                    .block_on(idle.exec_first("SELECT CONCAT(@@time_zone, ?)", (number,)))
-                    .unwrap();
-                assert_eq!(answer, Some(format!("+03:00{number}")));
-                if is_cord {
-                    writer.plug_cord().unwrap();
-                }
-                scene.quorate("cleanup");
-                wait_healthy(scene.lab).unwrap();
             }
             drop(ends);
             writers.map(|writer| writer.join().unwrap())
