@@ -49,10 +49,7 @@ impl Scene<'_> {
                     .unwrap(),
             );
         };
-        // `reboot` refuses while the backups' jobs are still following the last move.
-        self.tiebreaker()
-            .run(["quorate", "tool", "crm_resource", "--wait"])
-            .unwrap();
+        self.wait_idle();
         // The applications make their requests at a steady pace, so each move begins at another moment of it.
         std::thread::sleep(Duration::from_millis(number as u64 * 370 % 1000));
         let way = match number {

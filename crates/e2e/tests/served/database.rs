@@ -184,6 +184,13 @@ impl Scene<'_> {
             .unwrap();
     }
 
+    /// `reboot` refuses while an action is pending, such as a move of the backups' jobs after the writer's.
+    pub(super) fn wait_idle(&self) {
+        self.tiebreaker()
+            .run(["quorate", "tool", "crm_resource", "--wait"])
+            .unwrap();
+    }
+
     fn repair(&self, host: &Host) {
         assert!(self.quorate("status").contains("quorate database repair"));
         eprintln!(

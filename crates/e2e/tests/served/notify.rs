@@ -64,6 +64,7 @@ fn a_cause_gives_one_pair_of_messages_and_planned_work_none() {
             scene.quorate(&format!("online {}", hosts[0].name()));
             quorate_e2e::saved::wait_healthy(scene.lab).unwrap();
             workstation.share_access(scene.tiebreaker()).unwrap();
+            scene.wait_idle();
             scene
                 .tiebreaker()
                 .run(["quorate", "--yes", "reboot", hosts[1].name()])
