@@ -45,6 +45,23 @@ pub struct Mark {
     pub text: String,
 }
 
+impl Mark {
+    /// `None` if the incident neither changed one of these writers nor caused an outage.
+    fn of(incident: &Incident, writers: &[String]) -> Option<Self> {
+        let writer = (incident.services.iter()).find(|it| writers.contains(&it.resource));
+        let effect = match writer {
+            Some(writer) => format!("The writer {}", writer.what),
+            None if incident.outages.is_empty() => return None,
+            None => "An outage".to_owned(),
+        };
+        Some(Self {
+            at_ms: incident.at_ms,
+            is_failure: incident.is_failure,
+            text: format!("{effect}. Cause: {}", incident.text),
+        })
+    }
+}
+
 impl Database {
     /// `None` without a probed database.
     pub fn of(
@@ -85,13 +102,6 @@ impl Database {
                 .iter()
                 .filter_map(|roster| roster.writer_resource(state).map(str::to_owned)),
         );
-        let concerns_clients = |incident: &&Incident| {
-            !incident.outages.is_empty()
-                || incident
-                    .services
-                    .iter()
-                    .any(|service| writers.contains(&service.resource))
-        };
         let backups = panels::site::backups(picture, runs_jobs)
             .zip(picture.backups.as_ref())
             .map(|(panel, backups)| {
@@ -138,12 +148,7 @@ impl Database {
             backups,
             marks: incidents
                 .iter()
-                .filter(concerns_clients)
-                .map(|incident| Mark {
-                    at_ms: incident.at_ms,
-                    is_failure: incident.is_failure,
-                    text: incident.text.clone(),
-                })
+                .filter_map(|incident| Mark::of(incident, &writers))
                 .collect(),
         })
     }

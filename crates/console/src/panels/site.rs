@@ -67,6 +67,8 @@ pub fn switchovers(galera: &Galera, picture: &Picture) -> Vec<Offer> {
 pub fn servers(galera: &Galera, picture: &Picture) -> Panel {
     let mut panel = Panel {
         title: "Servers".to_owned(),
+        note: "Each server reports at its own time, so the seqnos differ while clients write."
+            .to_owned(),
         ..database(galera, picture)
     };
     panel

@@ -60,7 +60,7 @@ function showValue(index) {
   const present = isServed && latest && now - latest.at_ms < 3 * REFRESH_MS ? FIGURES[index].of(latest) : null;
   const figure = pointed >= 0 ? plot.data[1][pointed] : present;
   const when = pointed >= 0 ? `at ${time(1000 * Number(plot.data[0][pointed])).slice(11, 16)}` : "now";
-  value.textContent = figure === null || figure === undefined ? `none ${when}` : `${(+figure.toFixed(figure < 10 ? 1 : 0)).toLocaleString("en")} ${unit} ${when}`;
+  value.textContent = figure === null || figure === undefined ? `not measured ${when}` : `${(+figure.toFixed(figure < 10 ? 1 : 0)).toLocaleString("en")} ${unit} ${when}`;
 }
 
 function createCharts() {

@@ -58,7 +58,7 @@ fn a_database_site_opens_with_its_database() {
         .unwrap();
     browser.sees("#database-panels", "SELECT SLEEP(?), ? FROM");
     own.run(["quorate", "galera", "switchover"]).unwrap();
-    browser.sees("#graphs .marks", "writer");
+    browser.sees("#graphs .marks", "The writer moved from");
     browser.sees("#database-backups", "You can restore any second from");
     site.sql("DO SLEEP(40)").unwrap();
     assert_eq!(
@@ -79,6 +79,7 @@ fn a_database_site_opens_with_its_database() {
     hang.inject(second).unwrap();
     browser.sees("#database-top", "Clients are NOT served");
     browser.sees("#database-panels", "serves no clients");
+    browser.sees("#graphs", "not measured now");
     pictures(&mut browser, "database-outage");
     hang.repair(second).unwrap();
     Fault::PullCord.repair(first).unwrap();
