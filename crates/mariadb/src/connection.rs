@@ -41,6 +41,7 @@ pub struct Refusal {
 #[derive(Debug, Clone, Copy)]
 #[allow(missing_docs)]
 pub enum Cause {
+    GaleraNotReady = 1047,
     UnknownColumn = 1054,
     UnknownAccount = 1133,
     NoSuchGrant = 1141,
@@ -226,6 +227,22 @@ impl Database {
             .into_iter()
             .filter_map(|it| it.try_into().ok())
             .collect())
+    }
+
+    /// Runs a schema change. Galera refuses to begin one while a backup holds its lock on this server, so it is repeated for a minute.
+    pub fn change_schema(&mut self, statement: &str, limit: Duration) -> Result {
+        const PATIENCE: Duration = Duration::from_secs(60);
+        let began = Instant::now();
+        loop {
+            match self.query(statement, limit) {
+                Err(error)
+                    if error.is_any(&[Cause::GaleraNotReady]) && began.elapsed() < PATIENCE =>
+                {
+                    std::thread::sleep(Duration::from_millis(200));
+                }
+                answer => return answer.map(drop),
+            }
+        }
     }
 
     /// Runs statements that are neither replicated nor logged. They may change the session's mode.

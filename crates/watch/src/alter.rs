@@ -134,7 +134,10 @@ impl Runner {
             return Ok(());
         }
         let before = job.change.definition(&mut self.database)?;
+        let membership = self.membership()?;
         let failure = match self.run_tool(job)? {
+            // Galera aborts a large transaction when a server joins or leaves, so the copy begins again.
+            Some(_) if self.membership()? != membership => return Ok(()),
             Some(failure) => Some(failure),
             None if job.change.definition(&mut self.database)? != before => {
                 Some("another statement has changed its definition meanwhile".to_owned())
@@ -155,6 +158,12 @@ impl Runner {
                 )
                 .map(drop),
         }
+    }
+
+    /// A value that changes whenever Galera's members do.
+    fn membership(&mut self) -> Result<Vec<Vec<String>>> {
+        self.database
+            .query("SHOW GLOBAL STATUS LIKE 'wsrep_cluster_conf_id'", EVERY)
     }
 
     fn is_behind(&self) -> bool {

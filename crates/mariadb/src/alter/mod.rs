@@ -263,7 +263,7 @@ impl Job {
         }
         if last.is_none() {
             let columns = "id INT PRIMARY KEY, db VARBINARY(256), name VARBINARY(256), clauses BLOB, stage VARBINARY(16), attempts INT, percent INT, reason BLOB";
-            database.query(
+            database.change_schema(
                 &format!("CREATE TABLE IF NOT EXISTS {TABLE} ({columns}) ENGINE = InnoDB"),
                 LIMIT,
             )?;

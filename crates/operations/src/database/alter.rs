@@ -235,18 +235,14 @@ pub fn run_directly(database: &mut Database, change: &Change, method: Method) ->
     } else {
         ""
     };
-    for statement in [
-        "SET sql_mode = @@global.sql_mode",
-        &format!("USE {}", quoted(&change.database)),
-        &format!(
-            "ALTER TABLE {} {algorithm}{}",
-            change.name(),
-            change.clauses
-        ),
-    ] {
-        database.query(statement, Duration::from_secs(7 * 86_400))?;
-    }
-    Ok(())
+    database.query("SET sql_mode = @@global.sql_mode", LIMIT)?;
+    database.query(&format!("USE {}", quoted(&change.database)), LIMIT)?;
+    let statement = format!(
+        "ALTER TABLE {} {algorithm}{}",
+        change.name(),
+        change.clauses
+    );
+    Ok(database.change_schema(&statement, Duration::from_secs(7 * 86_400))?)
 }
 
 /// Shows the progress of the running change until it is over. It is cancelled when `is_interrupted` says so.
@@ -267,7 +263,7 @@ pub fn follow(
                     progress("it can be cancelled only on the writer");
                 }
                 let again = if job.attempts > 1 {
-                    ", begun again after a failover"
+                    ", begun again after an interruption"
                 } else {
                     ""
                 };
