@@ -107,7 +107,9 @@ impl Board {
 
     /// `work` must never return.
     pub fn spawn(&self, name: &'static str, work: impl FnOnce() + Send + 'static) {
-        let thread = std::thread::spawn(work);
+        let thread = (std::thread::Builder::new().name(name.to_owned()))
+            .spawn(work)
+            .expect("the system can start a thread");
         self.notes().threads.push((name, thread));
     }
 

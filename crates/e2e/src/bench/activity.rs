@@ -10,9 +10,12 @@ use super::{load, sysbench};
 use crate::galera::{Services, Site};
 
 const SECONDS: u32 = 60;
-/// The nanoseconds on a processor of the sampler's thread, and of the server's threads that serve Quorate's account.
-const PROCESSOR_TIME: &str = r#"cat $(grep -lx activity /proc/$(systemctl show -P MainPID quorate-watch)/task/*/comm | sed s/comm/schedstat/) | cut -d' ' -f1
-for thread in $(mariadb -Ne "SELECT tid FROM information_schema.processlist WHERE user = 'quorate'"); do cut -d' ' -f1 /proc/$(pgrep -ox mariadbd)/task/$thread/schedstat; done"#;
+/// The nanoseconds on a processor of the sampler's thread, and of the server's threads that serve Quorate's account. It fails if either is missing.
+const PROCESSOR_TIME: &str = r#"set -e
+sampler=$(grep -lx activity /proc/$(systemctl show -P MainPID quorate-watch)/task/*/comm)
+threads=$(mariadb -Ne "SELECT tid FROM information_schema.processlist WHERE user = 'quorate_admin'" | grep .)
+cut -d' ' -f1 ${sampler%/comm}/schedstat
+for thread in $threads; do cut -d' ' -f1 /proc/$(pgrep -ox mariadbd)/task/$thread/schedstat; done"#;
 
 fn seconds(host: &Host) -> Result<f64, LabError> {
     Ok(host
@@ -23,7 +26,7 @@ fn seconds(host: &Host) -> Result<f64, LabError> {
         / 1e9)
 }
 
-/// Rates differ from run to run by more than the cost, so this reads the processor time. It includes the agent's own queries.
+/// Rates differ from run to run by more than the cost, so this reads the processor time. It includes the queries of the agent and of Quorate's other tasks.
 pub fn measure(program: &Path) -> Result<(), LabError> {
     let lab = Site::restore(
         &Site::hosts("bench-activity"),
@@ -34,6 +37,8 @@ pub fn measure(program: &Path) -> Result<(), LabError> {
     let site = Site::open(&lab, program)?;
     sysbench::provide_certificates(&site)?;
     let [writer, _] = load::gather(&lab)?;
+    // Until the backups' jobs have left the writer, their lock can refuse the creation of the tables.
+    writer.run(["quorate", "tool", "crm_resource", "--wait"])?;
     let client = |threads, words: &[&str]| {
         run(site
             .workstation
