@@ -57,7 +57,7 @@ impl Mark {
         Some(Self {
             at_ms: incident.at_ms,
             is_failure: incident.is_failure,
-            text: format!("{effect}. Cause: {}", incident.text),
+            text: format!("{effect}; {}", incident.text),
         })
     }
 }
