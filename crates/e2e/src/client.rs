@@ -156,9 +156,10 @@ impl Client {
         self.keeps_connection.store(keeps, Ordering::Relaxed);
     }
 
-    /// The numbers that the database has.
+    /// The numbers that the database has, from the first acknowledged one. The table may have millions of earlier rows.
     pub(crate) fn stored(&self) -> Result<BTreeSet<u64>, LabError> {
-        let statement = format!("SELECT n FROM {}", self.workload.table);
+        let first = self.numbers().first().copied().unwrap_or(0);
+        let statement = format!("SELECT n FROM {} WHERE n >= {first}", self.workload.table);
         query(&self.namespace, (self.settings)(), &statement)
     }
 

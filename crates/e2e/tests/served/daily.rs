@@ -65,8 +65,16 @@ fn assert_definition(scene: &Scene<'_>, text: &str, is_there: bool) {
     }
 }
 
+/// A statement's clauses, and a text that the table's definition then has.
+type Change = (&'static str, &'static str);
+const NEW_INDEX: Change = ("ADD INDEX by_amount (amount)", "by_amount");
+const NEW_TYPE: Change = (
+    "MODIFY amount BIGINT NOT NULL DEFAULT 300",
+    "`amount` bigint",
+);
+
 /// The judge prints its client's longest wait.
-fn measure(scene: &Scene<'_>, millions: u32) {
+fn measure(scene: &Scene<'_>, millions: u32, changes: &[Change]) {
     scene.case("the table is filled", |scene| {
         assert!(
             alter(
@@ -79,13 +87,7 @@ fn measure(scene: &Scene<'_>, millions: u32) {
         );
         fill(scene.roles()[0], millions);
     });
-    for (clauses, text) in [
-        ("ADD INDEX by_amount (amount)", "by_amount"),
-        (
-            "MODIFY amount BIGINT NOT NULL DEFAULT 300",
-            "`amount` bigint",
-        ),
-    ] {
+    for (clauses, text) in changes {
         scene.case(&format!("{millions} million rows: {clauses}"), |scene| {
             let began = Instant::now();
             assert!(alter(scene.roles()[0], clauses).wait().unwrap().success());
@@ -96,14 +98,33 @@ fn measure(scene: &Scene<'_>, millions: u32) {
 }
 
 #[test]
-fn a_table_of_ten_million_rows_is_changed() {
-    on_site(Services::Database, |scene| measure(scene, 10));
+fn a_table_of_ten_million_rows_gets_an_index() {
+    on_site(Services::Database, |scene| measure(scene, 10, &[NEW_INDEX]));
+}
+
+/// On a site of its own, because a host's disk has no room for a second copy.
+#[test]
+fn a_table_of_ten_million_rows_gets_a_wider_column() {
+    on_site(Services::Database, |scene| measure(scene, 10, &[NEW_TYPE]));
 }
 
 #[test]
 fn a_change_of_a_table_survives_interruptions() {
     on_site(Services::Database, |scene| {
-        measure(scene, 1);
+        measure(scene, 1, &[NEW_INDEX, NEW_TYPE]);
+        scene.judged("a backup holds its lock", |scene| {
+            let [writer, _] = scene.roles();
+            let lock = "BACKUP STAGE START; BACKUP STAGE BLOCK_DDL; DO SLEEP(4); BACKUP STAGE END";
+            let mut backup = (writer.command(["mariadb", "-e", lock]).unwrap())
+                .spawn()
+                .unwrap();
+            until("the lock is held", || {
+                sql(writer, "SHOW PROCESSLIST").contains("DO SLEEP(4)")
+            });
+            assert!(alter(writer, "ADD waited INT").wait().unwrap().success());
+            assert!(backup.wait().unwrap().success());
+            assert_definition(scene, "waited", true);
+        });
         scene.case("it is cancelled, or does not fit", |scene| {
             let [writer, _] = scene.roles();
             let mut child = alter(writer, "ADD INDEX cancelled (note)");
