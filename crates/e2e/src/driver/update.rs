@@ -36,6 +36,8 @@ pub fn update_packages(lab: &Lab, workstation: &Workstation) -> Result<(), LabEr
     let distribution = lab
         .distribution()?
         .ok_or_else(|| failure("the hosts have no package mirror"))?;
+    // The mirror has only the packages of the sites that this machine has built.
+    distribution.provide(&PACKAGES)?;
     let now = std::time::UNIX_EPOCH.elapsed().unwrap_or_default();
     let suffix = format!("+lab{}", now.as_secs());
     run(command(["sh", "-c", REBUILD, "sh"])
