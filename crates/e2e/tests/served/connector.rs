@@ -136,6 +136,8 @@ impl Scene<'_> {
         let (mut failures, mut waits) = (Vec::new(), BTreeMap::<_, Vec<Duration>>::new());
         for number in 0..moves {
             let (way, counts) = (self.planned_move(number), self.judge.take_counts());
+            let longest = (counts.iter()).map(|(name, requests)| (name, requests.longest_wait()));
+            eprintln!("move {number}, {way}: {:.1?}", BTreeMap::from_iter(longest));
             for name in applications.iter().map(|application| application.name()) {
                 waits
                     .entry((name, way))
