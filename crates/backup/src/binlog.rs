@@ -3,6 +3,8 @@
 //! The format is in MariaDB's manual, under "Replication Protocol".
 
 mod event;
+mod session;
+pub mod statement;
 
 use std::fmt;
 use std::io::{self, Read};
@@ -11,6 +13,7 @@ use std::str::FromStr;
 
 pub use event::{Content, as_whole_statement, end_offset, table_id};
 pub(crate) use event::{as_utf8, with_statement};
+pub use session::Session;
 
 use crate::{Error, Result};
 

@@ -13,8 +13,9 @@ use crate::{Error, Progress, Result};
 const TABLE_LIMIT: Duration = Duration::from_secs(12 * 3600);
 
 /// The live data at one place in the binary log.
-pub(crate) struct Snapshot {
-    inventory: Inventory,
+pub struct Snapshot {
+    /// The definitions and the accounts.
+    pub inventory: Inventory,
     /// For each table, its number of rows and a sum over them.
     pub rows: BTreeMap<String, Vec<String>>,
     /// The file and the offset.
@@ -47,13 +48,8 @@ fn sum(server: &mut Server, table: &str, progress: Progress<'_>) -> Result<Vec<S
 }
 
 impl Snapshot {
-    /// Writes continue meanwhile. The second session reads what has no snapshot.
-    pub fn take(
-        server: &mut Server,
-        second: &mut Server,
-        is_galera: bool,
-        progress: Progress<'_>,
-    ) -> Result<Self> {
+    /// Begins a transaction, and reads the definitions. The second session checks that they are those of that transaction.
+    pub fn open(server: &mut Server, second: &mut Server) -> Result<Self> {
         server.query("SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ")?;
         let inventory = Inventory::read(&mut server.0)?;
         server.query("START TRANSACTION WITH CONSISTENT SNAPSHOT")?;
@@ -66,7 +62,25 @@ impl Snapshot {
                     .help("try again"),
             );
         }
-        let (place, mut rows) = ([file, offset], BTreeMap::new());
+        Ok(Self {
+            inventory,
+            rows: BTreeMap::new(),
+            place: [file, offset],
+        })
+    }
+
+    /// Reads the rows in that transaction, and ends it. Writes continue meanwhile.
+    pub fn read_rows(
+        &mut self,
+        server: &mut Server,
+        is_galera: bool,
+        progress: Progress<'_>,
+    ) -> Result {
+        let Self {
+            inventory,
+            rows,
+            place,
+        } = self;
         for table in inventory.tables.iter().filter(|it| it.engine == "INNODB") {
             rows.insert(table.name.clone(), sum(server, &table.name, progress)?);
             // It releases the table's lock, which would hold up a schema change.
@@ -81,16 +95,12 @@ impl Snapshot {
             .filter(|it| !is_galera && ["MYISAM", "ARIA"].contains(&&*it.engine))
         {
             let sum = sum(server, &table.name, progress)?;
-            if server.row("SHOW MASTER STATUS")? != place {
+            if server.row("SHOW MASTER STATUS")? != *place {
                 break;
             }
             rows.insert(table.name.clone(), sum);
         }
-        Ok(Self {
-            inventory,
-            rows,
-            place,
-        })
+        Ok(())
     }
 
     /// What a restored server has differently.

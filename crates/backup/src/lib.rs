@@ -11,11 +11,13 @@ pub mod archiver;
 pub mod base;
 pub mod binlog;
 pub mod catalog;
+pub mod channel;
 pub mod cluster;
 pub mod compare;
 pub mod config;
 pub mod disk;
 pub mod guard;
+pub mod history;
 pub mod jobs;
 mod keyless;
 mod outside;
@@ -139,7 +141,7 @@ pub fn random_word() -> String {
 }
 
 /// Writes a line to a service's journal.
-fn log(text: impl Display) {
+pub fn log(text: impl Display) {
     use std::io::Write;
     let _ = writeln!(std::io::stderr(), "{text}");
 }

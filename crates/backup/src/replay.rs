@@ -10,21 +10,20 @@ use std::ops::Range;
 use std::time::{Duration, Instant};
 
 use quorate_mariadb::events::{self, Effect};
-use quorate_mariadb::statement::{after, first_name, literal, qualified};
+use quorate_mariadb::statement::{literal, qualified};
 
 use crate::archive::Archive;
+use crate::binlog::statement::{IGNORED_BY_GALERA, is_about_accounts, substitute};
 use crate::binlog::{self, Content, Gtid, MAGIC, Transaction};
 use crate::catalog::{Log, Name};
 use crate::keyless::{self, Keyless};
 use crate::restore::Point;
 use crate::scratch::{RELAY_LOG, Scratch};
-use crate::state::{self, State};
+use crate::state::State;
 use crate::{Error, ErrorKind, Progress, Result, cannot, disk};
 
 /// A part ends with the transaction that reaches this size.
 const PART_BYTES: u64 = 32 << 20;
-/// The errors for a statement that the server has logged garbled, and for a missing table (two), routine, trigger, sequence and view.
-const IGNORED_BY_GALERA: [&str; 7] = ["1064", "1051", "1146", "1305", "1360", "4091", "4092"];
 const PAUSE_MAX: Duration = Duration::from_millis(40);
 /// After one transaction has searched for rows for this long, its tables are checked for a key.
 const SEARCH_PATIENCE: Duration = Duration::from_millis(500);
@@ -153,20 +152,6 @@ fn cannot_apply(gtid: Gtid, cause: &str) -> Error {
     Error { transaction: Some(gtid.number), ..error.help(format!("to restore without it, add --skip {gtid}; or choose an earlier point, or one after the next base backup")) }
 }
 
-/// A statement with the logged one's effect, where that would not have it again.
-fn substitute(statement: &str, has_failed: bool) -> Option<String> {
-    // It has only dropped the table. Here it might succeed, with other settings or more space.
-    if has_failed {
-        return after(statement, "CREATE OR REPLACE TABLE")
-            .map(|it| format!("DROP TABLE IF EXISTS {}", first_name(it)));
-    }
-    // The server logs this for a temporary table too, but not that table's creation.
-    let names = after(statement, "RENAME TABLE").or_else(|| after(statement, "RENAME TABLES"))?;
-    after(names, "IF")
-        .is_none()
-        .then(|| format!("RENAME TABLE IF EXISTS {names}"))
-}
-
 impl Replay<'_> {
     fn take(&mut self, transaction: &Transaction, format: &[u8], event: &[u8]) -> Result {
         let (content, gtid) = (Content::of(format, event), transaction.gtid);
@@ -210,9 +195,7 @@ impl Replay<'_> {
 
     fn begin(&mut self, transaction: &Transaction, format: &[u8], first: &Content) -> Result {
         let (effect, is_about_accounts) = match first {
-            Content::Statement { text, .. } => {
-                (events::effect(text), state::is_about_accounts(text))
-            }
+            Content::Statement { text, .. } => (events::effect(text), is_about_accounts(text)),
             _ => (None, false),
         };
         self.install_state(transaction.gtid.number)?;
@@ -372,7 +355,9 @@ impl Replay<'_> {
             if value("Slave_SQL_Running") != "Yes" {
                 // The other servers have ignored this error too. If the object matters, its rows fail, or the comparison does.
                 let number = part.transactions[index].1.number;
-                if IGNORED_BY_GALERA.contains(&value("Last_SQL_Errno"))
+                if value("Last_SQL_Errno")
+                    .parse()
+                    .is_ok_and(|number| IGNORED_BY_GALERA.contains(&number))
                     && self.replicated_changes.contains(&number)
                 {
                     self.may_fail.insert(number);

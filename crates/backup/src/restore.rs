@@ -193,7 +193,7 @@ fn beside(directory: &Path, suffix: &str) -> PathBuf {
 }
 
 /// The series of a version, such as `10.11`.
-fn series(version: &str) -> Option<String> {
+pub fn series(version: &str) -> Option<String> {
     let is_version =
         |word: &&str| word.contains("MariaDB") && word.starts_with(|it: char| it.is_ascii_digit());
     let mut parts = version.split_whitespace().find(is_version)?.split('.');

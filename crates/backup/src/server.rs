@@ -13,7 +13,7 @@ const CONNECT_LIMIT: Duration = Duration::from_secs(5);
 pub(crate) const QUERY_LIMIT: Duration = Duration::from_secs(40);
 
 /// A connection. After an error, open a new one.
-pub struct Server(pub(crate) Database);
+pub struct Server(pub Database);
 
 /// How a server logs its transactions.
 #[derive(Debug, Clone)]
@@ -117,7 +117,7 @@ impl Server {
     }
 
     /// The number of the last transaction before a place in the binary log.
-    pub(crate) fn number_at(&mut self, file: &str, offset: &str, domain: u32) -> Result<u64> {
+    pub fn number_at(&mut self, file: &str, offset: &str, domain: u32) -> Result<u64> {
         let offset: u64 = offset.parse().map_err(Error::failed)?;
         let [list] = self.row(&format!(
             "SELECT BINLOG_GTID_POS({}, {offset})",

@@ -20,6 +20,7 @@ pub struct Batch {
     pub format: Vec<u8>,
     pub bytes: u64,
     pub last: Transaction,
+    pub has_ddl: bool,
 }
 
 impl Batch {
@@ -112,6 +113,7 @@ impl Source {
         let input = BufReader::with_capacity(1 << 16, (&file).take(end - self.offset));
         let mut reader = Reader::resume(input, self.offset, self.format.clone());
         let (mut ranges, mut bytes, mut last) = (Vec::<Range<u64>>::new(), 0, None);
+        let mut has_ddl = false;
         while bytes < BATCH_BYTES_MAX {
             let before = self.continuity.clone();
             let (verdict, item) = match reader.read() {
@@ -143,6 +145,7 @@ impl Source {
                         Some(range) => range.end = transaction.bytes.end,
                         None => ranges.push(transaction.bytes.clone()),
                     }
+                    has_ddl |= transaction.is_ddl;
                     last = Some(transaction);
                 }
                 _ => {}
@@ -157,6 +160,7 @@ impl Source {
                 format: self.format.clone(),
                 bytes,
                 last,
+                has_ddl,
             })
         }))
     }

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use quorate_mariadb::inventory::GRANTS;
-use quorate_mariadb::statement::{literal, quoted, words};
+use quorate_mariadb::statement::{literal, quoted};
 use serde::{Deserialize, Serialize};
 
 use crate::server::Server;
@@ -31,18 +31,6 @@ fn version(server: &mut Server) -> Result<Version> {
         GRANTS.map(|it| it.0).join(", mysql.")
     ))?;
     Ok((checksums, settings::read(server)?))
-}
-
-/// Whether a statement changes only accounts.
-pub fn is_about_accounts(statement: &str) -> bool {
-    let mut rest = words(statement).skip_while(|it| {
-        [
-            "CREATE", "OR", "REPLACE", "ALTER", "DROP", "RENAME", "SET", "DEFAULT",
-        ]
-        .contains(&it.as_str())
-    });
-    rest.next()
-        .is_some_and(|it| ["GRANT", "REVOKE", "USER", "ROLE", "PASSWORD"].contains(&it.as_str()))
 }
 
 impl State {

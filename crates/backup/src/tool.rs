@@ -93,7 +93,8 @@ impl Tool {
         Self::spawn(command(words).stdin(input).stdout(Stdio::piped()))
     }
 
-    pub(crate) fn stdin(&mut self) -> ChildStdin {
+    /// Its input, which must be a pipe.
+    pub fn stdin(&mut self) -> ChildStdin {
         self.child.stdin.take().expect("the input is a pipe")
     }
 

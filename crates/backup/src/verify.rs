@@ -86,12 +86,8 @@ pub fn restore_test(
     let logging = server.logging()?;
     let (timeline, _) = base::current_head(archive, &logging)?;
     server.catch_up()?;
-    let live = Snapshot::take(
-        &mut server,
-        &mut Server::connect(&config.database.socket)?,
-        !logging.origin.is_empty(),
-        progress,
-    )?;
+    let mut live = Snapshot::open(&mut server, &mut Server::connect(&config.database.socket)?)?;
+    live.read_rows(&mut server, !logging.origin.is_empty(), progress)?;
     let number = server.number_at(&live.place[0], &live.place[1], logging.domain)?;
     drop(server);
     progress("waiting for the archive");

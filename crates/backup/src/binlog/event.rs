@@ -34,7 +34,7 @@ pub enum Content {
     Other,
 }
 
-fn body<'e>(format: &[u8], event: &'e [u8]) -> &'e [u8] {
+pub(super) fn body<'e>(format: &[u8], event: &'e [u8]) -> &'e [u8] {
     let checksum = if format[format.len() - 5] == 0 { 0 } else { 4 };
     &event[HEADER_BYTES..event.len() - checksum]
 }

@@ -59,13 +59,22 @@ fn changes_definitions(transaction: &Transaction) -> bool {
         })
 }
 
+/// What is known of the transaction after which a log is read.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Known {
+    /// It is the first one of a new timeline, and is not archived yet.
+    Pending,
+    Number,
+    Fingerprint(u32),
+}
+
 /// Follows a server's log from a file that begins before the archive's end.
 #[derive(Debug, Clone)]
 pub struct Continuity {
     /// The archive's last transaction.
     last: Gtid,
-    /// Its fingerprint; `None` if it is the first one of a new timeline, and is not archived yet.
-    fingerprint: Option<u32>,
+    /// What is known of it.
+    known: Known,
     /// Other domains have writes that Galera does not replicate.
     ignores_other_domains: bool,
     /// The log has reached `last`.
@@ -81,8 +90,23 @@ impl Continuity {
     pub fn new(head: &Head, running_since: Option<u64>) -> Self {
         Self {
             last: head.gtid(head.last.max(head.first)),
-            fingerprint: (head.last >= head.first).then_some(head.fingerprint),
+            known: match head.last >= head.first {
+                true => Known::Fingerprint(head.fingerprint),
+                false => Known::Pending,
+            },
             ignores_other_domains: !head.origin.is_empty(),
+            is_located: false,
+            has_started: false,
+            running_since,
+        }
+    }
+
+    /// For a reader of a Galera server that has the transaction `last`.
+    pub fn after(last: Gtid, fingerprint: Option<u32>, running_since: Option<u64>) -> Self {
+        Self {
+            last,
+            known: fingerprint.map_or(Known::Number, Known::Fingerprint),
+            ignores_other_domains: true,
             is_located: false,
             has_started: false,
             running_since,
@@ -124,7 +148,7 @@ impl Continuity {
             Item::Before(list) if self.before(list) > last.number => return lacks(),
             // After a state transfer, only the number is left to compare.
             Item::Before(list) => {
-                self.is_located |= self.before(list) == last.number && self.fingerprint.is_some();
+                self.is_located |= self.before(list) == last.number && self.known != Known::Pending;
                 return Verdict::Skip;
             }
             Item::Incident if self.is_located => {
@@ -156,10 +180,11 @@ impl Continuity {
             std::mem::take(&mut self.has_started) && self.running_since != Some(last.number);
         if !self.is_located {
             self.is_located = gtid.number == last.number;
-            match self.fingerprint {
+            match self.known {
                 _ if gtid.number < last.number => return Verdict::Skip,
-                None if self.is_located => {}
-                Some(it) if self.is_located && it == transaction.fingerprint => {
+                Known::Pending if self.is_located => {}
+                Known::Number if self.is_located => return Verdict::Skip,
+                Known::Fingerprint(it) if self.is_located && it == transaction.fingerprint => {
                     return Verdict::Skip;
                 }
                 _ => return differs(),
@@ -169,7 +194,7 @@ impl Continuity {
         } else if may_lack_logs && gtid.number != last.number + 1 {
             return lacks();
         }
-        (self.last, self.fingerprint) = (gtid, Some(transaction.fingerprint));
+        (self.last, self.known) = (gtid, Known::Fingerprint(transaction.fingerprint));
         Verdict::Take
     }
 

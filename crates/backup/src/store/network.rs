@@ -1,36 +1,29 @@
 //! A directory on another host: the service there, and its client.
 //!
-//! Each request has a TLS connection of its own. Both sides derive one key pair from a shared secret, and trust only that key. Every
-//! message is a frame: four bytes of length, then JSON or data. An empty frame ends a file.
+//! Each request has a [`Channel`] connection of its own. An empty frame ends a file.
 
-use std::io::{self, Read, Write};
-use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::io::{self, Read};
+use std::net::{SocketAddr, TcpListener};
 use std::path::Path;
-use std::sync::Arc;
 use std::time::Duration;
 
-use rustls::pki_types::{CertificateDer, PrivatePkcs8KeyDer};
-use rustls::{ClientConfig, ClientConnection, ServerConfig, ServerConnection, StreamOwned};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::directory::Directory;
 use super::{Listing, Store, Upload};
+use crate::channel::{
+    Channel, Incoming, Outgoing, receive, receive_json, send, send_json, set_limit,
+};
 use crate::config::StoreConfig;
-use crate::{Error, Result, cannot, log};
+use crate::{Error, Result, cannot};
 
 /// The name in the certificate. It has the protocol's version.
 const NAME: &str = "v1.quorate-backup";
-/// What precedes the seed of an Ed25519 key in PKCS #8 (RFC 8410).
-const KEY_PREFIX: &[u8] = b"\x30\x2e\x02\x01\x00\x30\x05\x06\x03\x2b\x65\x70\x04\x22\x04\x20";
 
-const CONNECTIONS_MAX: usize = 64;
 const DATA_BYTES_MAX: usize = 1 << 20;
-/// Enough for the listing of a million files.
-const FRAME_BYTES_MAX: usize = 128 << 20;
 /// The service confirms an upload after this many frames, so that a failure ends it early.
 const FRAMES_PER_ANSWER: u64 = 64;
-const CONNECT_LIMIT: Duration = Duration::from_secs(3);
 const ANSWER_LIMIT: Duration = Duration::from_secs(30);
 /// A backup can wait this long for a lock, and a restore for one statement.
 const CLIENT_LIMIT: Duration = Duration::from_secs(6 * 3600);
@@ -46,68 +39,9 @@ enum Request {
 
 type Answer<T> = std::result::Result<T, String>;
 
-fn send(stream: &mut impl Write, bytes: &[u8]) -> io::Result<()> {
-    let length = u32::try_from(bytes.len()).map_err(io::Error::other)?;
-    stream.write_all(&[&length.to_be_bytes(), bytes].concat())?;
-    stream.flush()
-}
-
-fn receive(stream: &mut impl Read, frame: &mut Vec<u8>) -> io::Result<()> {
-    let mut length = [0; 4];
-    stream.read_exact(&mut length)?;
-    let length = u32::from_be_bytes(length) as usize;
-    if length > FRAME_BYTES_MAX {
-        return Err(io::Error::other("a message is too large"));
-    }
-    if frame.len() < length {
-        *frame = vec![0; length];
-    }
-    frame.truncate(length);
-    stream.read_exact(frame)
-}
-
-fn send_json(stream: &mut impl Write, value: &impl Serialize) -> io::Result<()> {
-    send(stream, &serde_json::to_vec(value)?)
-}
-
-fn receive_json<T: DeserializeOwned>(stream: &mut impl Read) -> io::Result<T> {
-    let mut frame = Vec::new();
-    receive(stream, &mut frame)?;
-    Ok(serde_json::from_slice(&frame)?)
-}
-
-fn set_limit(socket: &TcpStream, limit: Duration) -> io::Result<()> {
-    socket.set_nodelay(true)?;
-    socket.set_read_timeout(Some(limit))?;
-    socket.set_write_timeout(Some(limit))
-}
-
-fn tls(secret_file: &Path) -> Result<(ClientConfig, ServerConfig)> {
+fn credentials(secret_file: &Path) -> Result<Channel> {
     let secret = std::fs::read(secret_file).map_err(cannot("read", secret_file))?;
-    let seed = [NAME.as_bytes(), secret.trim_ascii()].concat();
-    let seed = ring::digest::digest(&ring::digest::SHA256, &seed);
-    let key = PrivatePkcs8KeyDer::from([KEY_PREFIX, seed.as_ref()].concat());
-    let build = || -> std::result::Result<_, Box<dyn std::error::Error>> {
-        let pair = rcgen::KeyPair::from_pkcs8_der_and_sign_algo(&key, &rcgen::PKCS_ED25519)?;
-        let parameters = rcgen::CertificateParams::new([NAME.to_owned()])?;
-        let certificate: CertificateDer<'static> = parameters.self_signed(&pair)?.into();
-        let mut roots = rustls::RootCertStore::empty();
-        roots.add(certificate.clone())?;
-        let roots = Arc::new(roots);
-        let provider = quorate_credentials::tls::provider();
-        let versions = [&rustls::version::TLS13];
-        let verifier = rustls::server::WebPkiClientVerifier::builder_with_provider;
-        let client = ClientConfig::builder_with_provider(provider.clone())
-            .with_protocol_versions(&versions)?
-            .with_root_certificates(roots.clone())
-            .with_client_auth_cert(vec![certificate.clone()], key.clone_key().into())?;
-        let server = ServerConfig::builder_with_provider(provider.clone())
-            .with_protocol_versions(&versions)?
-            .with_client_cert_verifier(verifier(roots, provider).build()?)
-            .with_single_cert(vec![certificate], key.clone_key().into())?;
-        Ok((client, server))
-    };
-    build().map_err(|error| Error::failed(format!("cannot set up TLS: {error}")))
+    Channel::new(NAME, &secret)
 }
 
 /// Serves a directory. It returns only if it cannot start.
@@ -118,35 +52,14 @@ pub fn serve(config: &StoreConfig) -> Result {
 }
 
 fn accept(listener: &TcpListener, path: &Path, secret_file: &Path) -> Result {
-    let tls = Arc::new(tls(secret_file)?.1);
-    let directory = Arc::new(Directory(path.to_owned()));
-    loop {
-        let Ok((socket, peer)) = listener.accept() else {
-            std::thread::sleep(Duration::from_millis(100));
-            continue;
-        };
-        if Arc::strong_count(&directory) > CONNECTIONS_MAX {
-            continue;
-        }
-        let (tls, directory) = (tls.clone(), directory.clone());
-        let _ = std::thread::Builder::new().spawn(move || {
-            if let Err(error) = attend(socket, tls, &directory) {
-                log(format!("The request from {peer} failed: {error}."));
-            }
-        });
-    }
+    let directory = Directory(path.to_owned());
+    credentials(secret_file)?.serve(listener, &|stream| attend(stream, &directory))
 }
 
-fn attend(socket: TcpStream, tls: Arc<ServerConfig>, directory: &Directory) -> io::Result<()> {
-    fn answer<T: Serialize>(stream: &mut impl Write, result: Result<T>) -> io::Result<()> {
+fn attend(stream: &mut Incoming, directory: &Directory) -> io::Result<()> {
+    fn answer<T: Serialize>(stream: &mut Incoming, result: Result<T>) -> io::Result<()> {
         send_json(stream, &result.map_err(|error| error.message))
     }
-    set_limit(&socket, ANSWER_LIMIT)?;
-    // It frees the upload of a host that has lost power.
-    rustix::net::sockopt::set_socket_keepalive(&socket, true)?;
-    rustix::net::sockopt::set_tcp_keepidle(&socket, ANSWER_LIMIT)?;
-    let connection = ServerConnection::new(tls).map_err(io::Error::other)?;
-    let stream = &mut StreamOwned::new(connection, socket);
     let request = receive_json(stream)?;
     set_limit(&stream.sock, CLIENT_LIMIT)?;
     match request {
@@ -188,12 +101,12 @@ fn attend(socket: TcpStream, tls: Arc<ServerConfig>, directory: &Directory) -> i
 pub struct Client {
     host: String,
     address: SocketAddr,
-    tls: Arc<ClientConfig>,
+    channel: Channel,
 }
 
 struct Call {
     client: Client,
-    stream: StreamOwned<ClientConnection, TcpStream>,
+    stream: Outgoing,
     /// An upload's frames so far.
     count: u64,
     /// A download's last frame, and whether it was the empty one.
@@ -203,17 +116,17 @@ struct Call {
 
 impl Client {
     pub fn new(host: String, address: SocketAddr, secret_file: &Path) -> Result<Self> {
-        let tls = Arc::new(tls(secret_file)?.0);
-        Ok(Self { host, address, tls })
+        let channel = credentials(secret_file)?;
+        Ok(Self {
+            host,
+            address,
+            channel,
+        })
     }
 
     fn unreachable(&self, error: &io::Error) -> Error {
         let Self { host, address, .. } = self;
-        let cause = match error.kind() {
-            io::ErrorKind::WouldBlock => "timed out".to_owned(),
-            io::ErrorKind::UnexpectedEof => "the connection was closed".to_owned(),
-            _ => error.to_string(),
-        };
+        let cause = crate::channel::cause(error);
         Error::failed(format!(
             "cannot reach the destination on {host} ({address}): {cause}"
         ))
@@ -224,11 +137,7 @@ impl Client {
 
     fn call(&self, request: &Request) -> Result<Call> {
         let connect = || {
-            let socket = TcpStream::connect_timeout(&self.address, CONNECT_LIMIT)?;
-            set_limit(&socket, ANSWER_LIMIT)?;
-            let name = NAME.try_into().map_err(io::Error::other)?;
-            let tls = ClientConnection::new(self.tls.clone(), name).map_err(io::Error::other)?;
-            let mut stream = StreamOwned::new(tls, socket);
+            let mut stream = self.channel.connect(self.address, ANSWER_LIMIT)?;
             send_json(&mut stream, request).map(|()| stream)
         };
         Ok(Call {

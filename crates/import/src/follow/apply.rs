@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use data_encoding::BASE64;
+use quorate_backup::binlog::statement::applying;
 use quorate_backup::binlog::{Content, as_whole_statement, table_id};
 use quorate_backup::size;
 use quorate_mariadb::Database;
@@ -13,8 +13,6 @@ use crate::differences::larger_packets;
 use crate::dump::narrowed;
 use crate::{Error, LONG, Result, column, value};
 
-/// What a statement needs beside the events.
-const OVERHEAD_BYTES: usize = 100;
 /// A table is emptied in transactions of about this size, and of at most this many rows.
 const DELETION_BYTES: u64 = 1 << 20;
 const DELETION_ROWS_MAX: usize = 5000;
@@ -70,22 +68,16 @@ impl Applier {
     }
 
     pub fn send(&mut self, events: &[u8]) -> Result {
-        let text = BASE64.encode(events);
-        if text.len() + OVERHEAD_BYTES <= self.packet_bytes {
-            return self.run(format!("BINLOG '{text}'"));
-        }
-        // The server accepts an event in two parts, and no more.
-        let (first, second) = text.split_at(text.len() / 2);
-        if second.len() + OVERHEAD_BYTES > self.packet_bytes {
-            return Err(Error::failed(format!(
+        let statements = applying(events, self.packet_bytes).map_err(|needed_bytes| {
+            Error::failed(format!(
                 "the source has logged a change of {} in one row, which is more than the site accepts",
                 size(events.len() as u64)
             ))
-            .help(format!("{}; the import then continues", larger_packets(second.len() as u64))));
-        }
-        self.run(format!("SET @binlog_fragment_0 = '{first}'"))?;
-        self.run(format!("SET @binlog_fragment_1 = '{second}'"))?;
-        self.run("BINLOG @binlog_fragment_0, @binlog_fragment_1")
+            .help(format!("{}; the import then continues", larger_packets(needed_bytes as u64)))
+        })?;
+        statements
+            .iter()
+            .try_for_each(|statement| self.run(statement))
     }
 
     pub fn take(&mut self, format: &[u8], event: &[u8]) -> Result {
