@@ -10,6 +10,7 @@ pub mod members;
 pub mod message;
 pub mod network;
 pub mod notice;
+pub mod pair;
 pub mod plan;
 pub mod promise;
 pub mod reason;

@@ -30,6 +30,8 @@ const LOW_BYTES_MAX: u64 = 20 << 30;
 pub enum Role {
     /// It runs.
     Writer,
+    /// It runs, and the site is closed to writes, as a standby is.
+    ClosedWriter,
     /// It does not run.
     Reader,
     /// It is starting or stopping, or none is configured.
@@ -217,8 +219,8 @@ impl Diagnosis {
         self.note_backlog(now_ms, sample);
         let since_ms = (self.deadlocked_ms.take()).map_or(now_ms, |times| times.start);
         self.deadlocked_ms = (commits == 0 && is_deadlocked(sessions)).then_some(since_ms..now_ms);
-        let backup =
-            blocked_backup(sessions).filter(|_| commits == 0 && sample.role == Role::Writer);
+        let backup = blocked_backup(sessions)
+            .filter(|_| commits == 0 && matches!(sample.role, Role::Writer | Role::ClosedWriter));
         let earlier = (self.blocked_backup.take()).filter(|(session, _)| Some(*session) == backup);
         let since_ms = earlier.map_or(now_ms, |(_, times)| times.start);
         self.blocked_backup = backup.map(|session| (session, since_ms..now_ms));

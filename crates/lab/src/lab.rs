@@ -1,5 +1,6 @@
 //! A whole lab: made, found again, taken down.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
@@ -48,6 +49,8 @@ pub struct LabOptions {
     pub is_vm: bool,
     /// The hosts boot this distribution, with no service installed, instead of this machine's root.
     pub distribution: Option<String>,
+    /// By name, the hosts that boot another bare distribution. A saved lab does not keep this.
+    pub other_distributions: BTreeMap<String, String>,
     /// Packages that those hosts already have. They are installed once, in the cache.
     pub preinstalled: Vec<String>,
     /// The routed subnets of its service network.
@@ -66,6 +69,7 @@ impl LabOptions {
             install: Vec::new(),
             ephemeral: true,
             is_vm: false,
+            other_distributions: BTreeMap::new(),
             preinstalled: Vec::new(),
             zones: Zones::default(),
             distribution: std::env::var("QUORATE_LAB_DISTRIBUTION").ok(),
@@ -364,12 +368,7 @@ impl Lab {
             layout.cgroup_v1().unwrap_or_default().display(),
         );
         if let Some(name) = options.distribution.as_ref().filter(|_| !options.is_vm) {
-            let distribution = Distribution::ensure(name)?;
-            let (root, mirror) = (
-                distribution.with_packages(&options.preinstalled)?,
-                distribution.mirror(),
-            );
-            environment += &format!("ROOT={}\nMIRROR={}\n", root.display(), mirror.display());
+            environment += &root_variables(name, &options.preinstalled)?;
             fs::create_dir(self.updates()).io("cannot create", self.updates())?;
             for (file, text) in [
                 (DISTRIBUTION, name.as_str()),
@@ -423,7 +422,7 @@ impl Lab {
         let shared = dir.join("shared.img");
         fs::hard_link(self.layout.shared_image(), &shared).io("cannot link", &shared)?;
         let ports: Vec<String> = Link::ALL.iter().map(|link| port(index, *link)).collect();
-        let environment = format!(
+        let mut environment = format!(
             "HOSTNAME={}\nMACHINE_ID={}\nDISK={}\nSHARED={}\nPORTS='{}'\n",
             host.name(),
             disk::machine_id(index),
@@ -431,6 +430,9 @@ impl Lab {
             shared.display(),
             ports.join(" "),
         );
+        if let Some(name) = options.other_distributions.get(host.name()) {
+            environment += &root_variables(name, &[])?;
+        }
         fs::write(dir.join("host.env"), environment).io("cannot write", dir.join("host.env"))?;
         for (name, text) in [
             ("cables.host", disk::cables(host)),
@@ -467,6 +469,20 @@ fn hosts(layout: &Layout, names: &[String], zones: &Zones) -> Vec<Host> {
         .enumerate()
         .map(|(n, name)| Host::new(layout, name, n + 1, zone_of(n)))
         .collect()
+}
+
+/// The lines that tell the power program what a host boots.
+fn root_variables(distribution: &str, preinstalled: &[String]) -> Result<String, LabError> {
+    let distribution = Distribution::ensure(distribution)?;
+    let (root, mirror) = (
+        distribution.with_packages(preinstalled)?,
+        distribution.mirror(),
+    );
+    Ok(format!(
+        "ROOT={}\nMIRROR={}\n",
+        root.display(),
+        mirror.display()
+    ))
 }
 
 fn check(options: &LabOptions) -> Result<(), LabError> {

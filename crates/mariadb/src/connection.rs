@@ -47,6 +47,7 @@ pub enum Cause {
     NoSuchGrant = 1141,
     NoSuchTable = 1146,
     LockWaitTimeout = 1205,
+    Deadlock = 1213,
     NoSuchRoutine = 1305,
 }
 
@@ -62,6 +63,14 @@ impl SqlError {
     /// Whether the server has refused the request for one of these causes.
     pub fn is_any(&self, causes: &[Cause]) -> bool {
         matches!(self, Self::Refused(refusal) if causes.iter().any(|cause| refusal.number == Some(*cause as u16)))
+    }
+
+    /// The server's number for the error, if it has answered.
+    pub fn number(&self) -> Option<u16> {
+        match self {
+            Self::Refused(refusal) => refusal.number,
+            _ => None,
+        }
     }
 
     /// The server's own words, if it has answered.

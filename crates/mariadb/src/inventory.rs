@@ -11,9 +11,10 @@ pub const REVISION: u32 = 2;
 /// The group of the accounts. The other groups are quoted names of databases.
 pub const ACCOUNTS: &str = "the accounts";
 const LIMIT: Duration = Duration::from_secs(3600);
-pub(crate) const OF_USERS: &str = "NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema', '#mysql50#lost+found', '#mysql50#.sst')";
+/// The SQL condition that a database is not the server's own.
+pub const OF_USERS: &str = "NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema', '#mysql50#lost+found', '#mysql50#.sst')";
 /// Each server repairs these accounts for itself.
-const OF_QUORATE: &str =
+pub const OF_QUORATE: &str =
     "Host = 'localhost' AND User IN ('quorate_admin', 'mysql', 'clustercheck')";
 /// Each kind with its table, and its columns: the database, the name, and the definition.
 const OBJECTS: [(&str, &str, &str); 5] = [

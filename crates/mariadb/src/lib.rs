@@ -12,6 +12,7 @@ pub mod events;
 pub mod imports;
 pub mod inventory;
 mod login;
+pub mod pair;
 pub mod sample;
 pub mod statement;
 

@@ -29,7 +29,7 @@ mod writer;
 
 use std::process::ExitCode;
 
-pub use writer::role as writer_role;
+pub use writer::{role as writer_role, set_open as set_writer_open, token as writer_token};
 
 use call::{Agent, Call, Code, Failure};
 

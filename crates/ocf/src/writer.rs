@@ -1,4 +1,4 @@
-//! `ocf:quorate:galera-writer`: makes one Galera server writable. All servers start read-only.
+//! `ocf:quorate:galera-writer`: makes one Galera server writable, unless its site is a standby. All servers start read-only.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -10,7 +10,7 @@ use super::call::{Agent, Call, Failure, Outcome, Parameter, remove_file, run_fil
 use super::galera::log::{roster_named, set_writer_mark};
 use super::galera::{RunFiles, recorded_process};
 use super::sql::{Access, Database, SqlError};
-use super::{daemon, sessions};
+use super::{daemon, handover, sessions};
 
 /// How long running statements get to finish before their sessions are closed.
 const STATEMENT_LIMIT: Duration = Duration::from_secs(1);
@@ -55,9 +55,54 @@ fn started_file(resource: &str) -> PathBuf {
     run_file(resource, "started")
 }
 
+/// Exists while the writer is meant to be read-only.
+fn closed_file(resource: &str) -> PathBuf {
+    run_file(resource, "closed")
+}
+
+/// What the resource has claimed its site's record with, while it runs on this host.
+pub fn token(resource: &str) -> Option<String> {
+    std::fs::read_to_string(started_file(resource))
+        .ok()
+        .filter(|text| text != CHANGING)
+}
+
+/// Makes a running writer take writes, or refuse them. Its clients get `patience` to leave. Does nothing if it is so already.
+pub fn set_open(
+    resource: &str,
+    database: &mut Database,
+    is_open: bool,
+    patience: Duration,
+) -> Result<(), String> {
+    let change = |database: &mut Database| -> Outcome {
+        let (marker, token_before) = (closed_file(resource), token(resource));
+        if is_open && marker.exists() {
+            database.query("SET GLOBAL read_only = OFF", READ_ONLY_LIMIT)?;
+            if token_before.is_none() || token(resource) != token_before {
+                database.query(SET_READ_ONLY, READ_ONLY_LIMIT)?;
+                return Err(Failure::error("the writer has moved"));
+            }
+            move_events(database, true);
+            remove_file(&marker)?;
+        } else if !is_open && !(marker.exists() && is_read_only(database)?) {
+            handover::dismiss_connectors(database, patience)?;
+            write_file(&marker, "")?;
+            demote(database)?;
+        }
+        Ok(())
+    };
+    change(database).map_err(|failure| failure.reason)
+}
+
+fn is_read_only(database: &mut Database) -> Result<bool, SqlError> {
+    let rows = database.query("SELECT @@global.read_only", MONITOR_LIMIT)?;
+    Ok(rows.concat().iter().any(|value| is_on(value)))
+}
+
 /// Whether the `galera-writer` resource of this name runs on this host.
 pub fn role(resource: &str) -> Role {
     match std::fs::read_to_string(started_file(resource)) {
+        Ok(text) if text != CHANGING && closed_file(resource).exists() => Role::ClosedWriter,
         Ok(text) if text != CHANGING => Role::Writer,
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => Role::Reader,
         _ => Role::Undecided,
@@ -105,9 +150,16 @@ fn start(call: &Call) -> Outcome {
     )?;
     catch_up(call, &mut database)?;
     write_file(&started_file(&call.resource), CHANGING)?;
-    database.query("SET GLOBAL read_only = OFF", call.remaining())?;
-    move_events(&mut database, true);
-    write_file(&started_file(&call.resource), "")
+    let token = format!("{} {}", snapshot.1.name, snapshot.0.applied.0);
+    if quorate_mariadb::pair::claim(&mut database, &token, call.remaining())? {
+        remove_file(&closed_file(&call.resource))?;
+        database.query("SET GLOBAL read_only = OFF", call.remaining())?;
+        move_events(&mut database, true);
+    } else {
+        write_file(&closed_file(&call.resource), "")?;
+        database.query(SET_READ_ONLY, call.remaining())?;
+    }
+    write_file(&started_file(&call.resource), &token)
 }
 
 /// A failure must not hold up the role. On a site, `quorate watch` tries again.
@@ -169,8 +221,11 @@ fn stop(call: &Call) -> Outcome {
 fn monitor(call: &Call) -> Outcome {
     let server = database(call).filter(|_| started_file(&call.resource).exists());
     let mut database = server.ok_or_else(Failure::not_running)??;
-    match database.query("SELECT @@global.read_only", MONITOR_LIMIT) {
-        Ok(rows) if rows.concat().iter().any(|it| is_on(it)) => Err(Failure::not_running()),
+    // The site can be opened or closed during the query.
+    let is_open = || !closed_file(&call.resource).exists();
+    let was_open = is_open();
+    match is_read_only(&mut database) {
+        Ok(true) if was_open && is_open() => Err(Failure::not_running()),
         _ => Ok(()),
     }
 }

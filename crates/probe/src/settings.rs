@@ -20,6 +20,9 @@ pub const DATA_LINKS: &str = "/var/lib/quorate-site/data";
 /// The name of HAProxy's service.
 pub const PROXY: &str = "proxy";
 
+/// The ticket of an address that two sites share.
+pub const ADDRESS_TICKET: &str = "primary-site";
+
 /// One host's probes and periodic tasks.
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
@@ -58,6 +61,8 @@ pub struct Settings {
     pub firewall: Option<Firewall>,
     /// Where problems are sent.
     pub notify: Option<Notify>,
+    /// The link to the second site, on a database server.
+    pub other_site: Option<OtherSite>,
     /// Each after those that it needs.
     pub services: Vec<Service>,
 }
@@ -89,6 +94,9 @@ pub struct Address {
     pub resource: String,
     /// This host can take it.
     pub is_candidate: bool,
+    /// The second site has the same address. The primary holds it, by the ticket [`ADDRESS_TICKET`].
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_shared: bool,
 }
 
 /// A database server.
@@ -112,6 +120,29 @@ pub struct Database {
     /// The same for reads.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub read_addresses: Vec<String>,
+}
+
+/// The link to the second site.
+#[derive(Clone, Serialize, Deserialize)]
+pub struct OtherSite {
+    /// This site's name.
+    pub name: String,
+    /// The other site's name.
+    pub other: String,
+    /// Where this host listens.
+    pub address: SocketAddr,
+    /// Where the other site's servers listen.
+    pub servers: Vec<SocketAddr>,
+    /// The secret that both sites have.
+    pub secret: String,
+    /// The settings of this site's backups.
+    pub backups: PathBuf,
+    /// As a standby, the site holds each transaction back for this long.
+    pub delay_s: u32,
+    /// The period of comparisons; 0 for none.
+    pub compare_every_s: u32,
+    /// Keystone's directories of keys, if the site has Keystone.
+    pub key_directories: Vec<PathBuf>,
 }
 
 /// An HAProxy.

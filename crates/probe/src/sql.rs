@@ -8,6 +8,8 @@ use crate::{ACCOUNT, Failure, Result, stream};
 
 /// The errors for a missing or locked account, grant, database or table.
 const OF_THE_ACCOUNT: [u16; 7] = [1044, 1045, 1049, 1130, 1142, 1146, 4151];
+/// The error for a write to a read-only server.
+const READ_ONLY: u16 = 1290;
 /// The server gives up before the probe does, so that no sessions pile up behind a lock.
 const LIMITS: &str = "SET lock_wait_timeout = 3, innodb_lock_wait_timeout = 3, max_statement_time = 4, wait_timeout = 10";
 
@@ -47,6 +49,15 @@ pub async fn request(target: &Target, password: &str) -> Result {
         if answer.is_err() {
             break;
         }
+    }
+    // A standby site is meant to refuse writes. Only such a site lets the account ask.
+    if matches!(&answer, Err(Error::Server(error)) if error.code == READ_ONLY)
+        && connection
+            .query_first(quorate_mariadb::pair::IS_OPEN)
+            .await
+            .is_ok_and(|row| row == Some(false))
+    {
+        answer = Ok(());
     }
     let mut answer = answer.map_err(classify);
     if answer.is_ok() && matches!(target.request, Request::SqlWrite) {

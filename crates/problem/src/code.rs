@@ -13,7 +13,7 @@ pub enum Area {
     Broker,
     /// The Galera agent.
     Galera,
-    /// Backups, renewals and imports.
+    /// Backups, renewals, imports and the second site.
     Upkeep,
 }
 
@@ -204,5 +204,13 @@ codes! {
         RenewalFailed = "renewal-failed", Separate, "A host could not renew a service's certificate or the token keys";
         RenewalOverdue = "renewal-overdue", Separate, "A certificate or key should have been replaced, and ends soon";
         ImportStopped = "import-stopped", Symptom, "An import of databases does not advance";
+        OtherSiteUnreachable = "other-site-unreachable", Separate, "The second site's writer does not answer. A standby falls behind meanwhile, and catches up by itself";
+        NoPrimarySite = "no-primary-site", Separate, "Neither site is known to take writes: a switch has not finished, or both are standbys";
+        StandbyMissing = "standby-missing", Separate, "The standby has no complete copy yet, or the other site has a different database";
+        StandbyStopped = "standby-stopped", Separate, "The standby cannot receive or apply the primary's transactions, or a site cannot change its role";
+        StandbyBehind = "standby-behind", Separate, "The standby is more than a minute behind, beyond its delay";
+        StandbyDiffers = "standby-differs", Separate, "The last comparison has found that the two sites' rows, definitions or accounts differ";
+        StandbyUnproven = "standby-unproven", Separate, "The last comparison of the two sites is more than two periods old";
+        TransactionsSaved = "transactions-saved", Separate, "A former primary had transactions that the promoted site lacks. They are in a file, and in neither site's database";
     }
 }

@@ -47,6 +47,8 @@ pub enum Subject {
     Credentials(String),
     /// The running import of databases.
     Import,
+    /// The pair of this site and its second site.
+    SecondSite,
 }
 
 /// How urgent a problem is.
@@ -121,6 +123,7 @@ impl fmt::Display for Subject {
             Self::Resource(name) | Self::Service(name) => write!(out, "{name}"),
             Self::Credentials(node) => write!(out, "credentials of {node}"),
             Self::Import => write!(out, "import"),
+            Self::SecondSite => write!(out, "second site"),
         }
     }
 }

@@ -73,7 +73,8 @@ impl SiteFiles {
     /// Reads and validates all files.
     pub fn read(path: &Path, new_secrets: NewSecrets) -> Result<Self> {
         let source = Source::read(path)?;
-        let site = Site::parse(&source.name, source.exact_text()?).map_err(site_error)?;
+        let mut site = Site::parse(&source.name, source.exact_text()?).map_err(site_error)?;
+        let others_secrets = add_other_site(&mut site, path)?;
         for warning in site.warning().into_iter().chain(site.address_warning()) {
             eprintln!("warning: {warning}");
         }
@@ -81,7 +82,12 @@ impl SiteFiles {
         let configuration = configuration_path.as_deref().map(own_configuration);
         let configuration = configuration.transpose()?;
         let mut secrets = match &site.secrets {
-            Some(name) => secrets(&site, &beside(path, name), new_secrets)?,
+            Some(name) => secrets(
+                &site,
+                &beside(path, name),
+                others_secrets.as_deref(),
+                new_secrets,
+            )?,
             None => {
                 let mut none = Secrets::default();
                 let is_needed = !none.generate_missing(&site).is_empty();
@@ -150,6 +156,23 @@ pub fn unwritable(path: &Path, error: &std::io::Error) -> Error {
     )
 }
 
+/// Reads the file that `[other_site]` names. Returns the path of that site's secrets.
+fn add_other_site(site: &mut Site, path: &Path) -> Result<Option<PathBuf>> {
+    let Some(settings) = &site.other_site else {
+        return Ok(None);
+    };
+    let path = beside(path, &settings.file);
+    let source = Source::read(&path).map_err(|error| {
+        let help =
+            "correct `file` in [other_site]; `quorate blueprint` writes the file of a new site";
+        Error::new(ErrorCode::InvalidFile, error.reason, help).exit(Exit::Configuration)
+    })?;
+    let other = Site::parse(&source.name, source.exact_text()?).map_err(site_error)?;
+    let secrets = other.secrets.as_ref().map(|name| beside(&path, name));
+    site.pair_with(other).map_err(site_error)?;
+    Ok(secrets)
+}
+
 fn add_api_certificate(site: &Site, path: &Path, secrets: &mut Secrets) -> Result<()> {
     let settings = site.security.iter();
     let names = settings.flat_map(|it| it.api_certificate.iter().chain(&it.api_key));
@@ -212,7 +235,7 @@ fn first_line_of(line: &str, file: &Path) -> std::result::Result<String, String>
     }
 }
 
-fn secrets(site: &Site, path: &Path, new_secrets: NewSecrets) -> Result<Secrets> {
+fn secrets_file(path: &Path) -> Result<Source> {
     // Generating a lost file again would replace every password of a running site.
     let source = Source::read(path).map_err(|error| {
         let help = "restore it from your copy; for a new site, create it empty with mode 0600";
@@ -230,8 +253,12 @@ fn secrets(site: &Site, path: &Path, new_secrets: NewSecrets) -> Result<Secrets>
         )
         .exit(Exit::Configuration));
     }
-    let text = source.exact_text()?;
-    let mut secrets = Secrets::parse(&source.name, text, |entry| match entry {
+    Ok(source)
+}
+
+/// The value of an entry in the secrets file at `path`.
+fn resolve(entry: Entry, path: &Path) -> std::result::Result<String, String> {
+    match entry {
         Entry::Value(value) => Ok(value),
         Entry::File { file } => {
             let source = Source::read(&beside(path, &file)).map_err(|error| error.reason)?;
@@ -242,12 +269,33 @@ fn secrets(site: &Site, path: &Path, new_secrets: NewSecrets) -> Result<Secrets>
         Entry::Environment { env } => {
             std::env::var(&env).map_err(|_| format!("the environment variable {env} is not set"))
         }
-    })
-    .map_err(site_error)?;
+    }
+}
+
+/// `others` is the secrets file of the second site.
+fn secrets(
+    site: &Site,
+    path: &Path,
+    others: Option<&Path>,
+    new_secrets: NewSecrets,
+) -> Result<Secrets> {
+    let source = secrets_file(path)?;
+    let text = source.exact_text()?;
+    let mut secrets =
+        Secrets::parse(&source.name, text, |entry| resolve(entry, path)).map_err(site_error)?;
     secrets
         .require_given(site, &source.name)
         .map_err(site_error)?;
-    let added = secrets.generate_missing(site);
+    let mut added = String::new();
+    if let Some(others) = others {
+        let source = secrets_file(others)?;
+        added = secrets
+            .share(&source.name, source.exact_text()?, |entry| {
+                resolve(entry, others)
+            })
+            .map_err(site_error)?;
+    }
+    added += &secrets.generate_missing(site);
     if !added.is_empty() && new_secrets == NewSecrets::Save {
         replace(path, &format!("{}\n{added}", text.trim_end()))
             .map_err(|e| unwritable(path, &e))?;

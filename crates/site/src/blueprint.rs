@@ -92,6 +92,30 @@ pub struct Blueprint {
     pub secrets: String,
 }
 
+/// A blueprint's text as that of a standby. `primary` is the other site's file, relative to this one.
+pub fn following(text: &str, name: &str, primary: &str) -> String {
+    let named = |line: &str| match line.starts_with("name = ") {
+        true => format!("name = {}\n", crate::quote::toml(name)),
+        false => format!("{line}\n"),
+    };
+    let (head, tables) = text.split_once("\n[").unwrap_or((text, ""));
+    let table = crate::template::template!(Toml, "other-site.toml", {"file": primary});
+    format!(
+        "{}[{tables}\n{table}",
+        String::from_iter(head.lines().map(named))
+    )
+}
+
+/// The generated secrets of a new site. A standby takes those that it shares from its primary's file, at its first `up`.
+pub fn new_secrets(site: &Site) -> String {
+    let lines = crate::secrets::Secrets::default().generate_missing(site);
+    let is_own = |line: &&str| {
+        let name = line.split('"').nth(1).unwrap_or_default();
+        site.other_site.is_none() || !crate::services::other_site::is_shared_secret(name)
+    };
+    lines.split_inclusive('\n').filter(is_own).collect()
+}
+
 impl Blueprint {
     /// The commented site file of MariaDB on the shared disks with these WWIDs.
     pub fn shared_disk_mysql(&self, disks: &[String]) -> String {

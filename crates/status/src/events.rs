@@ -15,6 +15,8 @@ pub enum Event {
     HostWithdrawn,
     /// `quorate database alter` has ended.
     TableAltered,
+    /// The site has become the primary or the standby, or has undone a switch.
+    SiteRoleChanged,
 }
 
 impl Event {
@@ -27,6 +29,7 @@ impl Event {
             Self::TableConverted => "table-converted",
             Self::HostWithdrawn => "host-withdrawn",
             Self::TableAltered => "table-altered",
+            Self::SiteRoleChanged => "site-role-changed",
         }
     }
 }
@@ -40,6 +43,7 @@ pub(crate) fn known_code(code: &str) -> &'static str {
         Event::TableConverted,
         Event::HostWithdrawn,
         Event::TableAltered,
+        Event::SiteRoleChanged,
     ]
     .map(Event::code);
     let of_galera = crate::galera::notice::Notice::ALL.map(crate::galera::notice::Notice::code);

@@ -36,6 +36,7 @@ mod problems;
 mod promotion_scores;
 pub mod report;
 pub mod resources;
+pub mod second_site;
 pub mod sections;
 pub mod services;
 pub mod site;

@@ -78,6 +78,9 @@ pub struct Picture {
     /// An import of databases that has not ended.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub import: Option<crate::import::Import>,
+    /// This site and its second site.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub second_site: Option<crate::second_site::SecondSite>,
     /// The clients that the database has recently refused for lack of TLS.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub refused_logins: Vec<crate::logins::RefusedLogin>,
@@ -281,6 +284,7 @@ impl Picture {
         let mut picture = Self {
             services: Vec::new(),
             import: crate::import::Import::of(state, &nodes),
+            second_site: None,
             cluster: state.cluster.clone(),
             at_ms: local.wall_ms,
             seen_from: local.name.clone(),
@@ -319,6 +323,13 @@ impl Picture {
         picture
             .blocked
             .extend(services::problems(state, &reports, &picture));
+        picture.second_site = crate::second_site::SecondSite::of(&reports);
+        picture.blocked.extend(
+            picture
+                .second_site
+                .iter()
+                .flat_map(|pair| pair.problems.clone()),
+        );
         let import = picture.import.iter();
         picture
             .blocked

@@ -16,6 +16,12 @@ pub fn status(picture: &Picture, zone: &TimeZone) -> String {
     if !picture.services.is_empty() {
         out += &crate::services::summary(&picture.services);
     }
+    out.extend(
+        picture
+            .second_site
+            .as_ref()
+            .map(|pair| pair.summary(picture.at_ms)),
+    );
     out.extend(picture.import.as_ref().map(crate::import::Import::summary));
     blocked(&mut out, picture);
     if !picture.refused_logins.is_empty() {

@@ -47,6 +47,8 @@ pub struct Notes {
     pub network: Option<quorate_core::api::network::NetworkReport>,
     /// What was measured of this host's database server.
     pub database: Option<Box<quorate_core::api::database::DatabaseReport>>,
+    /// The link to the second site.
+    pub second_site: Option<&'static quorate_standby::Site>,
     /// This host's HAProxy has a server for the database's clients.
     pub reaches_writer: bool,
     pub threads: Vec<(&'static str, JoinHandle<()>)>,

@@ -10,6 +10,7 @@ use quorate_core::api::service::Record;
 use quorate_core::base::ids::NodeName;
 use quorate_core::state::{ClusterState, NodeStatus};
 use quorate_node::clock;
+use quorate_probe::settings::{ADDRESS_TICKET, Settings};
 use quorate_status::activity::{self, Role};
 use quorate_status::events::Event;
 use quorate_status::services::Reports;
@@ -87,6 +88,18 @@ impl View {
             activity.role != Role::Stopped && activity.pending.is_none() && !is_stopping
         })
     }
+}
+
+/// Whether the site shares its address with a second site, and is not the one that holds it.
+pub fn is_address_elsewhere(settings: &Settings, state: &ClusterState) -> bool {
+    settings
+        .address
+        .as_ref()
+        .is_some_and(|address| address.is_shared)
+        && !state
+            .tickets
+            .get(ADDRESS_TICKET)
+            .is_some_and(|ticket| ticket.granted)
 }
 
 /// Keeps the board's view current. While the daemon is away, the last view stays, without quorum.

@@ -333,7 +333,8 @@ impl Monitor {
     }
 
     fn keep_events(&mut self, role: Role) -> Result {
-        if role != Role::Undecided {
+        // On a standby's writer, the follower looks after them.
+        if matches!(role, Role::Writer | Role::Reader) {
             let unknown = events::follow(&mut self.database, role == Role::Writer, LIMIT)?;
             self.contents.idle_events =
                 some_of(unknown).filter(|_| self.version.1.elapsed() >= SETTLES_IN);

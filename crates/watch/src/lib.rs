@@ -32,6 +32,7 @@ mod queues;
 pub mod renewal;
 mod reporter;
 
+mod second_site;
 mod tracker;
 
 use std::time::Duration;
@@ -40,6 +41,7 @@ use quorate_client::context::Context;
 use quorate_probe::settings::Settings;
 
 use board::Board;
+pub use cluster::is_address_elsewhere;
 pub use probes::{Attempt, once};
 
 /// Runs until the program is replaced or a thread fails, and returns the reason. systemd then starts it again.
@@ -126,6 +128,13 @@ pub fn run(settings: Settings, context: &Context) -> String {
         board.service("activity", move || activity::sample(board, own));
         board.service("alter", move || alter::run(board, own));
         board.service("import", move || import::run(board, &own.socket));
+        if let Some(Err(error)) = settings
+            .other_site
+            .as_ref()
+            .map(|other| second_site::start(board, other))
+        {
+            return error.message;
+        }
         if own.keeps_servers_equal {
             board.spawn("engines", move || engines::run(board, own));
         }

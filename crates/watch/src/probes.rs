@@ -143,6 +143,13 @@ impl Series {
     fn is_due(&mut self) -> bool {
         let (view, resource) = (self.board.view(), &self.service.resource);
         let (is_due, started) = match self.place {
+            Place::Address
+                if view.as_ref().is_some_and(|view| {
+                    crate::is_address_elsewhere(&self.board.settings, &view.state)
+                }) =>
+            {
+                (false, None)
+            }
             Place::Address | Place::Entrance(_) => (
                 view.is_some_and(|it| it.is_configured(resource)) && self.board.notes().has_link(),
                 None,

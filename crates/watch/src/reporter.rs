@@ -94,11 +94,19 @@ fn urgent_part(report: &HostReport) -> HostReport {
     {
         (path.loss_percent, path.round_trip_us) = (0, 0);
     }
+    if let Some(pair) = &mut part.pair {
+        (pair.measured_ms, pair.heard_ms, pair.link_error) = (0, 0, None);
+        pair.progress = pair.progress.map(|_| Default::default());
+    }
     part.conditions.iter_mut().for_each(|it| it.detail.clear());
     part
 }
 
 fn report(board: &Board, view: &View) -> HostReport {
+    let second_site = board.notes().second_site;
+    let pair = second_site
+        .and_then(quorate_standby::Site::status)
+        .map(Box::new);
     let (settings, notes) = (&board.settings, board.notes());
     let service = |it: &Service| {
         let finding = |place| notes.findings.get(&(it.name.as_str(), place)).cloned();
@@ -113,8 +121,10 @@ fn report(board: &Board, view: &View) -> HostReport {
             });
         let entrances = BTreeMap::from_iter(entrances);
         let at_address = match it.at_address {
-            Some(_) => finding(Place::Address).filter(|_| notes.has_link()),
-            None => crate::decide::finding::of_any(entrances.values()),
+            Some(_) if !cluster::is_address_elsewhere(settings, &view.state) => {
+                finding(Place::Address).filter(|_| notes.has_link())
+            }
+            _ => crate::decide::finding::of_any(entrances.values()),
         };
         ServiceReport {
             name: it.name.clone(),
@@ -161,6 +171,7 @@ fn report(board: &Board, view: &View) -> HostReport {
         network: notes.network.clone(),
         withdrawal: None,
         database: notes.database.clone(),
+        pair,
     }
 }
 

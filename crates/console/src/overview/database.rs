@@ -3,6 +3,7 @@
 use quorate_core::state::ClusterState;
 use quorate_status::incidents::Incident;
 use quorate_status::picture::Picture;
+use quorate_status::second_site::Role as SiteRole;
 use quorate_status::services::{Reports, Serving};
 use serde::Serialize;
 
@@ -96,6 +97,14 @@ impl Database {
                 "It is not known whether clients are served",
                 line.note.clone(),
             ),
+        };
+        let (headline, detail) = match &picture.second_site {
+            Some(pair) if pair.role != SiteRole::Primary && line.state == Serving::Served => (
+                "Clients can only read here",
+                format!("{} {detail}", pair.headline()),
+            ),
+            Some(pair) => (headline, format!("{detail} {}", pair.headline())),
+            None => (headline, detail),
         };
         let writers = Vec::from_iter(
             quorate_status::galera::roster::Roster::all(state)

@@ -7,6 +7,7 @@ use minicbor::{Decode, Encode};
 use crate::api::database::{DatabaseFindings, DatabaseReport, LoginWithoutTls, Restorable};
 use crate::api::network::{NetworkReport, Withdrawal};
 use crate::api::notice::Notices;
+use crate::api::pair::PairReport;
 use crate::api::section::SectionKey;
 use crate::base::level::Level;
 
@@ -89,6 +90,9 @@ pub struct HostReport {
     /// Since protocol version 4.
     #[n(9)]
     pub database: Option<Box<DatabaseReport>>,
+    /// Only the writer of a site with a second site has it. Since protocol version 4.
+    #[n(10)]
+    pub pair: Option<Box<PairReport>>,
 }
 
 /// The first thing that a host lacks to serve the virtual address. Later values are better.
@@ -275,6 +279,9 @@ pub enum ConditionKind {
     /// The unit in the subject, which systemd runs without the cluster, is stopped. Since protocol version 4.
     #[n(15)]
     UnitStopped,
+    /// The file in the subject has transactions that the primary site lacks. Since protocol version 4.
+    #[n(16)]
+    TransactionsSaved,
 }
 
 /// A measurement.
@@ -447,13 +454,18 @@ impl HostReport {
             || self.network.is_some()
             || self.withdrawal.is_some()
             || self.database.is_some()
+            || self.pair.is_some()
     }
 
     /// Drops what only protocol version 4 can store.
     pub fn limit_to_third_level(&mut self) {
-        (self.network, self.withdrawal, self.database) = (None, None, None);
-        self.conditions
-            .retain(|condition| condition.kind != ConditionKind::UnitStopped);
+        (self.network, self.withdrawal, self.database, self.pair) = (None, None, None, None);
+        self.conditions.retain(|condition| {
+            !matches!(
+                condition.kind,
+                ConditionKind::UnitStopped | ConditionKind::TransactionsSaved
+            )
+        });
         for service in &mut self.services {
             service.at_entrances = None;
         }

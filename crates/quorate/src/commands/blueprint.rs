@@ -1,16 +1,16 @@
 //! `quorate blueprint`: writes a site file to start from.
 
 use std::net::{IpAddr, ToSocketAddrs};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use quorate_client::context::Context;
 use quorate_client::error::{Error, ErrorCode, Exit, Result};
 use quorate_client::reader::Source;
-use quorate_site::blueprint::{Blueprint, CLOUDS, Host, PRESETS, distributions};
+use quorate_site::blueprint::{self, Blueprint, CLOUDS, Host, PRESETS, distributions};
 use quorate_site::file::Site;
-use quorate_site::secrets::{self, Secrets};
+use quorate_site::secrets;
 
-use crate::site_files::{create_all, site_error};
+use crate::site_files::{beside, create_all, site_error};
 
 /// Arguments.
 #[derive(Debug, clap::Args)]
@@ -80,6 +80,9 @@ pub struct Args {
     /// A file whose first line is that user's password (`-` for standard input).
     #[arg(long, visible_alias = "fence-password-file", value_name = "FILE")]
     bmc_password_file: Option<PathBuf>,
+    /// Make it the standby of the site with this file, which must be in the same directory. The new site gets the name of its own file.
+    #[arg(long, value_name = "FILE")]
+    follow: Option<PathBuf>,
     /// The site file to create. The secrets file is created beside it.
     #[arg(long, short, default_value = "site.toml", value_name = "FILE")]
     output: PathBuf,
@@ -164,11 +167,21 @@ pub fn run(args: Args, context: &Context) -> Result {
             .to_string(),
     };
     let name = args.output.display().to_string();
-    let text = match args.kind {
+    let mut text = match args.kind {
         Kind::Mariadb => blueprint.mariadb(),
         Kind::Openstack => blueprint.openstack(),
         Kind::SharedDiskMysql => blueprint.shared_disk_mysql(&args.disks),
     };
+    let file_name = |path: &Path| path.file_name().unwrap_or_default().display().to_string();
+    if let Some(primary) = &args.follow {
+        let source = Source::read(&beside(&args.output, &file_name(primary)))?;
+        Site::parse(&source.name, source.exact_text()?).map_err(site_error)?;
+        text = blueprint::following(
+            &text,
+            &file_name(&args.output.with_extension("")),
+            &file_name(primary),
+        );
+    }
     let site =
         Site::parse(&name, &text).map_err(|problem| site_error(problem).exit(Exit::Usage))?;
     let mut steps = Vec::new();
@@ -198,7 +211,16 @@ pub fn run(args: Args, context: &Context) -> Result {
     } else if text.contains("\nsbd = ") {
         steps.push(format!("enter the WWID of the disk for SBD in {name}"));
     }
-    secrets += &Secrets::default().generate_missing(&site);
+    secrets += &blueprint::new_secrets(&site);
+    if let Some(primary) = &args.follow {
+        let (primary, own) = (primary.display(), file_name(&args.output));
+        steps.push(format!(
+            "give {name} the [services], [accounts] and [mariadb] of {primary}"
+        ));
+        steps.push(format!(
+            "add [other_site] with file = \"{own}\" to {primary}, and run `quorate up {primary}`"
+        ));
+    }
     create_all(&[(&args.output, &text), (&secrets_path, &secrets)])?;
     context.say(&format!("Wrote {name} and {}.", secrets_path.display()));
     steps.push(format!(

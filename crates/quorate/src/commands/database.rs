@@ -8,6 +8,7 @@ mod import;
 mod list;
 
 mod restore;
+mod second_site;
 
 use std::path::{Path, PathBuf};
 
@@ -69,6 +70,14 @@ enum Action {
     Import(import::Args),
     /// Make the source of an import with --follow read-only, and let this site take its writes.
     Cutover,
+    /// Make the standby site the primary, and this site its standby. Nothing is lost.
+    Switch(second_site::SwitchArgs),
+    /// Make this standby site the primary after the loss of the other site, or rehearse that.
+    Promote(second_site::PromoteArgs),
+    /// Compare this standby site's rows, definitions and accounts with the primary's now.
+    Compare,
+    /// Replace this standby site's data with a new copy of the primary's.
+    Reseed,
     /// Run one of the backup services in the foreground.
     #[command(hide = true)]
     Run {
@@ -161,6 +170,10 @@ pub fn run(args: Args, context: &Context) -> Result {
         Action::Claim => daemon::claim(&Source::default().open(&args.config)?, context),
         Action::Import(import) => import::run(import, &args.config, context),
         Action::Cutover => import::cut_over(&args.config, context),
+        Action::Switch(switch) => second_site::switch(&switch, context),
+        Action::Promote(promote) => second_site::promote(&promote, &args.config, context),
+        Action::Compare => second_site::compare(context),
+        Action::Reseed => second_site::reseed(context),
         Action::Repair => repair::run(&args.config, context),
         Action::RepairDefiners(repair) => definers::run(&repair, &args.config, context),
         Action::Run { service } => {

@@ -181,6 +181,7 @@ pub fn run(args: Args, context: &Context) -> Result {
                 install: own_program(),
                 ephemeral: false,
                 is_vm: vm,
+                other_distributions: Default::default(),
                 preinstalled: Vec::new(),
                 zones: Zones {
                     of_hosts: zones,

@@ -38,7 +38,7 @@ pub fn read_settings(path: &std::path::Path) -> Result<Settings> {
 
 /// Runs until it is stopped, or once.
 pub fn run(args: Args, context: &Context) -> Result {
-    let settings = read_settings(&args.config)?;
+    let mut settings = read_settings(&args.config)?;
     if args.once {
         let has_entrances = settings
             .services
@@ -47,6 +47,15 @@ pub fn run(args: Args, context: &Context) -> Result {
         let current = has_entrances
             .then(|| Current::fetch_or_time_out(context).ok())
             .flatten();
+        if current
+            .as_ref()
+            .is_some_and(|current| quorate_watch::is_address_elsewhere(&settings, &current.state))
+        {
+            settings
+                .services
+                .iter_mut()
+                .for_each(|service| service.at_address = None);
+        }
         let is_open = |host: &str| {
             current
                 .as_ref()

@@ -87,18 +87,34 @@ fn first_database<'s>(site: &'s Site, user: &'s str) -> &'s str {
     databases.first().copied().unwrap_or_default()
 }
 
-/// The settings of `quorate connect`. It prefers the entrances, whichever way the other settings use.
-fn connector(site: &Site, secrets: &Secrets, user: &str) -> String {
-    let mut ways = Vec::from_iter(
-        site.entrances_to(mariadb::PORT)
-            .into_iter()
-            .map(|(host, address)| (host, address.to_string())),
-    );
+/// The connector's ways to a site, with their names. It prefers the entrances, whichever way the other settings use.
+fn ways_in(site: &Site) -> Vec<(String, String)> {
+    let entrances = site.entrances_to(mariadb::PORT).into_iter();
+    let mut ways =
+        Vec::from_iter(entrances.map(|(host, address)| (host.to_owned(), address.to_string())));
     if ways.is_empty() {
-        ways.push((
-            "virtual address",
-            site.destination(mariadb::PORT).to_string(),
-        ));
+        let address = site.by(Way::Address).destination(mariadb::PORT);
+        ways.push(("virtual address".to_owned(), address.to_string()));
+    }
+    ways
+}
+
+/// The settings of `quorate connect`.
+fn connector(site: &Site, secrets: &Secrets, user: &str) -> String {
+    let mut ways = ways_in(site);
+    // The connector uses whichever site takes writes.
+    if let Some(other) = site.other() {
+        for (name, address) in ways_in(other) {
+            let is_taken = ways.iter().any(|(taken, _)| *taken == name);
+            ways.push((
+                if is_taken {
+                    format!("{name} of {}", other.name)
+                } else {
+                    name
+                },
+                address,
+            ));
+        }
     }
     template!(Toml, "connect.toml", {
         "trusted": site.tls().is_offered().then(|| security::authorities::trusted(secrets).concat()),

@@ -11,6 +11,7 @@ pub mod haproxy;
 pub mod keystone;
 pub mod mariadb;
 pub mod memcached;
+pub mod other_site;
 pub mod rabbitmq;
 pub mod security;
 pub mod shared_disk;

@@ -68,6 +68,13 @@ pub fn clients(site: &Site) -> Option<Vec<String>> {
     )
 }
 
+/// The addresses of the second site's servers.
+pub fn other_sites_servers(site: &Site) -> Vec<String> {
+    site.other()
+        .map(|other| addresses(other, &other.controllers()))
+        .unwrap_or_default()
+}
+
 pub fn addresses(site: &Site, hosts: &[&str]) -> Vec<String> {
     Vec::from_iter(hosts.iter().map(|host| site.address_of(host).to_string()))
 }

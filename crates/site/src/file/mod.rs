@@ -76,6 +76,8 @@ pub struct Site {
     pub(crate) sizes: Option<tables::sizes::Capacity>,
     pub(crate) storage: Option<Storage>,
     pub(crate) backup: Option<backup::Settings>,
+    /// Its standby, or the site that it follows.
+    pub other_site: Option<tables::other_site::Settings>,
     /// How the services are protected.
     pub security: Option<security::Settings>,
     #[serde(default)]

@@ -19,6 +19,58 @@ impl Secrets {
         text: &str,
         resolve: impl Fn(Entry) -> std::result::Result<String, String>,
     ) -> Result<Self> {
+        Self::parse_some(name, text, |_| true, resolve)
+    }
+
+    /// Takes the secrets that two sites have in common from the other site's secrets file. Returns the lines to append to this site's.
+    pub fn share(
+        &mut self,
+        name: &str,
+        text: &str,
+        resolve: impl Fn(Entry) -> std::result::Result<String, String>,
+    ) -> Result<String> {
+        let Self(theirs) =
+            Self::parse_some(name, text, services::other_site::is_shared_secret, resolve)?;
+        let entries: BTreeMap<String, Entry> = toml::from_str(text).unwrap_or_default();
+        // A reference keeps its value out of the file, so it is not copied.
+        let is_usable = |key: &String| {
+            self.0
+                .get(key)
+                .map_or(matches!(entries.get(key), Some(Entry::Value(_))), |own| {
+                    *own == theirs[key]
+                })
+        };
+        let unequal = Vec::from_iter(
+            theirs
+                .keys()
+                .filter(|key| !is_usable(key))
+                .map(String::as_str),
+        );
+        if !unequal.is_empty() {
+            return Err(Error::input(
+                format!(
+                    "both sites need the same value of {}, and {name} has another one",
+                    unequal.join(", ")
+                ),
+                "give both secrets files the same lines; for a site that is not built yet, delete its lines, and `quorate up` copies the other's",
+            ));
+        }
+        let mut lines = String::new();
+        for (key, value) in theirs {
+            self.0.entry(key).or_insert_with_key(|key| {
+                lines += &line(key, &value);
+                value
+            });
+        }
+        Ok(lines)
+    }
+
+    fn parse_some(
+        name: &str,
+        text: &str,
+        is_wanted: fn(&str) -> bool,
+        resolve: impl Fn(Entry) -> std::result::Result<String, String>,
+    ) -> Result<Self> {
         let help = "write each secret as \"NAME\" = 'VALUE', { file = \"PATH\" }, { env = \"VARIABLE\" } or { command = \"LINE\" }";
         let error = |offset, what: &str| {
             let line = line_number(text, offset);
@@ -27,7 +79,7 @@ impl Secrets {
         let entries: BTreeMap<String, toml::Spanned<Entry>> = toml::from_str(text)
             .map_err(|cause| error(cause.span().map_or(0, |s| s.start), "invalid entry"))?;
         let mut values = BTreeMap::new();
-        for (key, entry) in entries {
+        for (key, entry) in entries.into_iter().filter(|(key, _)| is_wanted(key)) {
             let offset = entry.span().start;
             let value = resolve(entry.into_inner()).map_err(|why| error(offset, &why))?;
             // RabbitMQ's agent passes the cookie to a shell unquoted.

@@ -18,7 +18,27 @@ impl Site {
 
     /// The same site on the distribution that its hosts run.
     pub(crate) fn on(&self, distribution: &str) -> Result<Self> {
-        Self::read(&self.origin.0, &self.origin.1, Some(distribution))
+        let read = Self::read(&self.origin.0, &self.origin.1, Some(distribution))?;
+        Ok(Self {
+            other_site: self.other_site.clone(),
+            ..read
+        })
+    }
+
+    /// Adds the site that `[other_site]` names, and checks that the two fit together.
+    pub fn pair_with(&mut self, other: Self) -> Result<()> {
+        services::other_site::validate_pair(
+            self,
+            &other,
+            &Source {
+                name: &self.origin.0,
+                text: &self.origin.1,
+            },
+        )?;
+        if let Some(settings) = &mut self.other_site {
+            settings.site = Some(Box::new(other));
+        }
+        Ok(())
     }
 
     fn read(name: &str, text: &str, distribution: Option<&str>) -> Result<Self> {

@@ -42,6 +42,8 @@ pub enum Audience {
     Hosts,
     /// The hosts, and the clients of the database and the brokers.
     Clients,
+    /// The second site's servers.
+    OtherSite,
     Anyone,
 }
 
@@ -53,6 +55,8 @@ pub enum Reach {
     Controllers,
     /// All hosts of the site.
     Hosts,
+    /// The second site's servers.
+    OtherSite,
     /// Anyone, at the hosts' own addresses.
     Anyone,
     /// Clients, at the virtual address, which moves with the service.
@@ -137,6 +141,7 @@ impl Endpoint {
             Reach::Local => vec![own(self.port, Audience::Host)],
             Reach::Controllers => vec![own(self.port, Audience::Servers)],
             Reach::Hosts => vec![own(self.port, Audience::Hosts)],
+            Reach::OtherSite => vec![own(self.port, Audience::OtherSite)],
             Reach::Anyone => vec![own(self.port, Audience::Anyone)],
         }
     }

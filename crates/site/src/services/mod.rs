@@ -10,6 +10,7 @@ pub mod galera;
 pub mod haproxy;
 pub mod memcached;
 pub mod openstack;
+pub mod other_site;
 mod platform;
 pub mod rabbitmq;
 pub mod security;
@@ -75,6 +76,9 @@ pub fn of(site: &Site) -> Vec<Box<dyn Service + '_>> {
     }
     if let Some(settings) = &site.backup {
         services.push(Box::new(backup::Backup(settings)));
+    }
+    if let Some(settings) = &site.other_site {
+        services.push(Box::new(other_site::OtherSite(settings)));
     }
     if site.kind().has_services() {
         services.push(Box::new(watch::Watch));

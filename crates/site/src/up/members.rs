@@ -261,6 +261,13 @@ pub fn verify_served(run: &Run<'_>, lead: &str) -> Result<()> {
 pub const DATA_PROBLEMS: &[Code] = &[
     Code::BackupLost,
     Code::ImportStopped,
+    Code::OtherSiteUnreachable,
+    Code::StandbyMissing,
+    Code::StandbyStopped,
+    Code::StandbyBehind,
+    Code::StandbyDiffers,
+    Code::StandbyUnproven,
+    Code::TransactionsSaved,
     Code::GaleraAccountsDiffer,
     Code::GaleraSchemasDiffer,
     Code::GaleraTablesUnreadable,

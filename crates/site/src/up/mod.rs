@@ -109,9 +109,6 @@ pub fn up(
         scripts: "",
     };
     let (mut site, unreachable) = reach(&Run::new(site, secrets, &connected, operator))?;
-    for service in site.services.values_mut().filter(|_| options.awaits_import) {
-        service.awaits_import = std::mem::take(&mut service.run);
-    }
     connected.scripts = site.distribution().scripts;
     let seen = Arc::new(Observed {
         absent: unreachable.keys().cloned().collect(),
@@ -125,6 +122,18 @@ pub fn up(
         .then(|| sizes::measure(&run))
         .transpose()?;
     let (measured, round_trips) = measured.unzip();
+    let is_standby = crate::common::other_site::is_standby(&run);
+    site.other_site
+        .iter_mut()
+        .for_each(|settings| settings.is_standby = is_standby);
+    // A standby's services could not write. They start with the first run after its promotion.
+    for service in site
+        .services
+        .values_mut()
+        .filter(|_| options.awaits_import || is_standby)
+    {
+        service.awaits_import = std::mem::take(&mut service.run);
+    }
     site.sizes = site
         .sizes
         .zip(measured)

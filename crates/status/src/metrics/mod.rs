@@ -4,6 +4,7 @@ mod backup;
 mod credentials;
 mod own;
 mod pacemaker;
+mod second_site;
 mod services;
 mod site;
 
@@ -30,6 +31,9 @@ pub fn text(current: Option<(&ClusterState, &LocalView)>, readings: &Readings) -
         own::write(&mut page, &report, local);
         if let Some(backups) = &report.picture.backups {
             backup::write(&mut page, backups);
+        }
+        if let Some(pair) = &report.picture.second_site {
+            second_site::write(&mut page, pair);
         }
         if let Some(credentials) = &report.picture.credentials {
             credentials::write(&mut page, credentials);

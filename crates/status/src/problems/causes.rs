@@ -80,7 +80,11 @@ fn reach(problem: &Problem, state: &ClusterState, services: &[&ServiceReport]) -
             let name = name.as_str().into();
             reach.affects.extend(state.held_by(&name).flat_map(leaves));
         }
-        Subject::Node(_) | Subject::Cluster | Subject::Credentials(_) | Subject::Import => {}
+        Subject::Node(_)
+        | Subject::Cluster
+        | Subject::Credentials(_)
+        | Subject::Import
+        | Subject::SecondSite => {}
     }
     reach.needs.extend(reach.affects.iter().cloned());
     // No constraint ties the writer, the backups or an import to Galera: node attributes place them.

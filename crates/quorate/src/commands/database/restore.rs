@@ -215,6 +215,7 @@ fn in_place(
     follows: bool,
     context: &Context,
 ) -> Result<Option<PathBuf>> {
+    super::second_site::refuse_on_standby()?;
     let restore = InPlace::prepare(config, context)?;
     let (data, gtid) = (&config.database.directory, point.gtid());
     let question = format!(

@@ -9,7 +9,7 @@ use super::access::{self, Access};
 use super::account_hosts::shadows;
 use super::{CHECK_USER, ROOT_SECRET, log, secret_of, sql};
 use crate::Result;
-use crate::common::watch;
+use crate::common::{other_site, watch};
 use crate::file::{Kind, Site};
 use crate::steps::{Change, Run, Step, Steps};
 
@@ -42,7 +42,7 @@ SELECT IF(Alter_priv = 'Y', 'owner', IF(Insert_priv = 'Y', 'read-write', IF(Even
 SELECT 'table', table_schema, table_name FROM information_schema.tables WHERE table_schema = 'quorate_probe';
 SELECT 'monitoring', grantee, '' FROM information_schema.user_privileges WHERE privilege_type = 'PROCESS';
     SELECT 'routines', CONCAT(QUOTE(User), '@', QUOTE(Host)), '' FROM mysql.tables_priv WHERE Db = 'mysql' AND Table_name = 'proc';
-    SELECT 'probe', CONCAT(QUOTE(User), '@', QUOTE(Host)), Db FROM mysql.tables_priv WHERE Table_name = 'probe';";
+    SELECT 'probe', CONCAT(QUOTE(User), '@', QUOTE(Host)), Db FROM mysql.tables_priv WHERE Table_name IN ('probe', 'quorate_pair');";
 
 fn inventory(run: &Run<'_>, lead: &str) -> Result<String> {
     let mut text = sql(run, lead, INVENTORY)?;
@@ -73,9 +73,12 @@ pub fn ensure<'a>(run: &'a Run<'a>, host: &'a str, passwords: Passwords) -> Step
     };
     let step = Step::new(host, name)
         .log(log())
-        .foreseen(needed("").filter(|_| run.is_new_site()));
+        .foreseen(needed("").filter(|_| run.is_new_site() && !run.site.is_standby()));
     step.ensure(
-        move || Ok(needed(&inventory(run, host)?)),
+        move || match other_site::is_closed(run, host)? {
+            true => Ok(None),
+            false => Ok(needed(&inventory(run, host)?)),
+        },
         move || {
             let missing = statements(run, &inventory(run, host)?, passwords).into_iter();
             sql(
@@ -264,12 +267,22 @@ fn statements(run: &Run<'_>, inventory: &str, passwords: Passwords) -> Vec<(Stri
     let password = hash(run.secrets.get(watch::PASSWORD_SECRET));
     for source in sources_of(ACCOUNT) {
         let account = format!("'{ACCOUNT}'@'{source}'");
+        // With it, a probe knows when the site is meant to refuse its write.
+        let reading_role = run.site.other_site.as_ref().map(|_| {
+            format!(
+                "GRANT SELECT ON {} TO {account}",
+                quorate_mariadb::pair::TABLE
+            )
+        });
         if !hashes(&account).contains(&password)
             || is_locked(&account)
             || !has(["probe", &account, ACCOUNT])
         {
             let method = native(&password);
             for_probes.push(format!("DROP USER IF EXISTS {account}; CREATE USER {account} IDENTIFIED VIA {method} WITH MAX_USER_CONNECTIONS 20; GRANT SELECT, INSERT ON {ACCOUNT}.probe TO {account}"));
+            for_probes.extend(reading_role);
+        } else if !has(["probe", &account, "mysql"]) {
+            for_probes.extend(reading_role);
         }
     }
     missing.extend(
@@ -297,6 +310,16 @@ fn statements(run: &Run<'_>, inventory: &str, passwords: Passwords) -> Vec<(Stri
 
 /// The hosts of each service's accounts. Without a PROXY header, every client has a controller's address, and HAProxy checks the real one.
 pub fn sources(site: &Site) -> Vec<String> {
+    // Both sites have the same accounts.
+    let mut all = own_sources(site);
+    let others = site.other().map(own_sources).unwrap_or_default();
+    all.extend(Vec::from_iter(
+        others.into_iter().filter(|source| !all.contains(source)),
+    ));
+    all
+}
+
+fn own_sources(site: &Site) -> Vec<String> {
     let addresses =
         |hosts: Vec<&str>| Vec::from_iter(hosts.iter().map(|it| site.address_of(it).to_string()));
     match (

@@ -8,6 +8,7 @@ pub mod entrances;
 pub mod fencing;
 pub mod galera;
 pub mod notify;
+pub mod other_site;
 pub mod rabbitmq;
 pub mod security;
 pub mod service;

@@ -84,7 +84,10 @@ impl Service for Address {
             "move it to each server, and reach it from another host",
             proof_mark(run.site),
         );
-        let is_due = phase == Phase::Prepare && is_new(run);
+        // The primary holds an address that the sites share.
+        let is_due = phase == Phase::Prepare
+            && is_new(run)
+            && !(run.site.shares_address() && run.site.is_standby());
         let check = {
             let proven = proven.clone();
             move || {

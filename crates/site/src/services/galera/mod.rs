@@ -18,7 +18,7 @@ use crate::common::galera::{DATA_DIRECTORY, PROVIDER_OPTIONS, RESOURCE, WRITER};
 use crate::common::mariadb::accounts::{self, Passwords};
 use crate::common::mariadb::{self, CHECK_USER, ERROR_LOG};
 use crate::common::security::Certificate;
-use crate::common::watch;
+use crate::common::{other_site, watch};
 use crate::distribution::Family;
 use crate::file::tables::defaults::SERVER_OPTIONS;
 use crate::file::{Role, Site, Source};
@@ -223,6 +223,7 @@ impl Service for Galera {
             "provider_options": provider::options(site, host),
             "options": options(site), "proxies": client_addresses::proxies(site),
             "has_tls": site.tls().is_offered(),
+            "has_other_site": site.other_site.is_some(),
         });
         let client = template!(Options, "check.cnf", {"user": CHECK_USER, "socket": paths.socket});
         // The check listens at all addresses, unless an API has its port at the virtual one, as Heat's does.
@@ -336,6 +337,7 @@ impl Service for Galera {
             Phase::Settle => in_turn([
                 follow_up(|| steps::wait_for_all(run)),
                 mariadb::time_zones::ensure(run, lead).only_if(site.is_like_one_server()),
+                other_site::ensure_role(run, lead),
                 accounts::ensure(run, lead, Passwords::AlsoOld),
             ]),
             Phase::Complete => follow_up(|| steps::wait_for_writer(run, lead)),

@@ -133,6 +133,7 @@ impl Service for Haproxy {
             ip,
             resource: "address".to_owned(),
             is_candidate,
+            is_shared: site.shares_address(),
         });
         let mut others = site
             .controllers()

@@ -91,7 +91,8 @@ pub fn upgrade_tables(
 
 pub fn inspect_tables(run: &Run<'_>, lead: &str, service: &OpenStack<'_>) -> Result<()> {
     if service.settings.awaits_import {
-        let is_new = configuration::recorded(run, service.name)?.is_empty();
+        let is_new =
+            run.site.is_standby() || configuration::recorded(run, service.name)?.is_empty();
         return refuse_unless(
             is_new,
             format!(

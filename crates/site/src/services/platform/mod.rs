@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Audience, Service};
-use crate::common::security::{addresses, clients};
+use crate::common::security::{addresses, clients, other_sites_servers};
 use crate::distribution::Family;
 use crate::file::{Role, Site};
 use crate::host::sh;
@@ -104,6 +104,7 @@ fn ufw_rules(site: &Site) -> BTreeSet<String> {
                 Audience::Servers => with_address(site.names(|role| !role.is_witness())),
                 Audience::Hosts => with_address(site.all_hosts()),
                 Audience::Clients => clients(site),
+                Audience::OtherSite => Some(other_sites_servers(site)),
                 Audience::Anyone => None,
             };
             for source in sources.unwrap_or_else(|| vec!["any".to_owned()]) {

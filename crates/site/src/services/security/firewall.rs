@@ -4,7 +4,7 @@ use std::net::IpAddr;
 
 use serde::Serialize;
 
-use crate::common::security::{addresses, clients};
+use crate::common::security::{addresses, clients, other_sites_servers};
 use crate::file::Site;
 use crate::services::{self, At, Audience};
 use crate::template::template;
@@ -35,6 +35,10 @@ pub fn ports(site: &Site) -> Vec<Port> {
             let (from, sources) = match (place.audience, clients(site)) {
                 (Audience::Host, _) => ("the host itself".to_owned(), Some(Vec::new())),
                 (Audience::Servers, _) => named(site.names(|role| !role.is_witness())),
+                (Audience::OtherSite, _) => (
+                    "the second site's servers".to_owned(),
+                    Some(other_sites_servers(site)),
+                ),
                 (Audience::Hosts, _) => named(site.all_hosts()),
                 (Audience::Clients, Some(sources)) => {
                     let networks = sources

@@ -124,6 +124,7 @@ impl Service for SharedDisk<'_> {
             ip,
             resource: "db-address".to_owned(),
             is_candidate,
+            is_shared: false,
         });
         all.services.push(probes::Service {
             redundancy: probes::Redundancy::Failover,

@@ -134,6 +134,9 @@ impl Service for Watch {
         if !all.services.is_empty() {
             all.password = secrets.get(PASSWORD_SECRET).to_owned();
         }
+        if let Some(other) = &mut all.other_site {
+            other.secret = secrets.get(crate::common::other_site::SECRET).to_owned();
+        }
         all.notify = site
             .notify
             .as_ref()
