@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use quorate_lab::{IoContext, LabError};
 
-use crate::Workstation;
 use crate::wait::{failure, until};
+use crate::{WayIn, Workstation};
 
 /// Dropping it ends the process.
 #[derive(Debug)]
@@ -58,6 +58,20 @@ impl Connector {
         program: Command,
         accounts: &[&str],
     ) -> Result<Self, LabError> {
+        Self::start(program, &Self::rendered(workstation, accounts)?, &[])
+    }
+
+    /// The same in the lab's network, as the way in for the judge's clients.
+    pub fn for_judge(workstation: &Workstation, accounts: &[&str]) -> Result<Self, LabError> {
+        workstation.write(WayIn::CONNECTOR, "127.0.0.1")?;
+        Self::start(
+            workstation.quorate(&[]),
+            &Self::rendered(workstation, accounts)?,
+            &["127.0.0.1:3306"],
+        )
+    }
+
+    fn rendered(workstation: &Workstation, accounts: &[&str]) -> Result<String, LabError> {
         let mut settings = String::new();
         for account in accounts {
             let text = workstation.read(&format!("client/{account}/connect.toml"))?;
@@ -72,7 +86,7 @@ impl Connector {
             );
             settings += &own;
         }
-        Self::start(program, &settings, &[])
+        Ok(settings)
     }
 
     /// Where its clients connect.

@@ -4,10 +4,11 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use quorate_lab::run::{command, run};
-use quorate_lab::{DISTRIBUTIONS, Lab, LabError, LabOptions, Saved};
+use quorate_lab::{DISTRIBUTIONS, Host, Lab, LabError, LabOptions, Saved};
 use quorate_testing::cargo::workspace;
 use serde_json::Value;
 
+use crate::galera::pair::WEST;
 use crate::wait::{failure, until};
 
 /// What decides the contents of a built site's disks, apart from the program.
@@ -77,6 +78,10 @@ pub(crate) fn restore(
     let digest = run(command(["sh", "-c", DIGEST, "sh"])
         .args(SOURCES)
         .args(OF_RENTED.iter().filter(|_| name.starts_with("rented")))
+        .args(
+            name.starts_with("pair")
+                .then_some("crates/e2e/src/galera/pair.rs"),
+        )
         .current_dir(workspace()))?;
     // A released program builds a site of its own, which never changes.
     let release = crate::releases::Release::of(program).map(|it| it.commit);
@@ -119,11 +124,21 @@ pub(crate) fn restore(
 
 /// Waits until `status` reports no problem, all nodes are online, all resources and both database servers run, and a restore is proven.
 pub fn wait_healthy(lab: &Lab) -> Result<(), LabError> {
-    let host = lab
-        .hosts()
+    match lab.hosts().iter().position(|host| host.name() == WEST[0]) {
+        Some(second_site) => lab
+            .hosts()
+            .chunks(second_site)
+            .try_for_each(wait_healthy_on),
+        None => wait_healthy_on(lab.hosts()),
+    }
+}
+
+/// The same for the site of these hosts.
+pub fn wait_healthy_on(hosts: &[Host]) -> Result<(), LabError> {
+    let host = hosts
         .iter()
         .rfind(|it| it.init().is_some())
-        .unwrap_or(&lab.hosts()[0]);
+        .unwrap_or(&hosts[0]);
     let patience = Duration::from_secs(420);
     until("the site is healthy", patience, 500, || {
         Ok(host

@@ -30,14 +30,26 @@ pub struct WayIn {
     pub address: String,
     /// It leads to the servers' entrances.
     pub is_balancer: bool,
+    /// It is that of `quorate connect`, whose clients use no TLS.
+    pub is_connector: bool,
 }
 
 impl WayIn {
     /// What an entrance adds to a service's port.
     pub const ENTRANCE_OFFSET: u16 = 20_000;
 
+    /// While the directory has this file, the clients use a connector at the address in it.
+    pub(crate) const CONNECTOR: &str = "connector";
+
     /// That of the site file in a directory.
     pub(crate) fn of(directory: &Path) -> Self {
+        if let Ok(address) = fs::read_to_string(directory.join(Self::CONNECTOR)) {
+            return Self {
+                address,
+                is_balancer: false,
+                is_connector: true,
+            };
+        }
         let text = fs::read_to_string(directory.join("site.toml")).unwrap_or_default();
         let stated = text
             .lines()
@@ -53,6 +65,7 @@ impl WayIn {
         Self {
             address,
             is_balancer,
+            is_connector: false,
         }
     }
 

@@ -190,6 +190,7 @@ impl Situation<'_> {
             }
             Action::Reseed => Ok(save(Record {
                 database: self.partner().and(own.database.clone()),
+                comparison: None,
                 ..own.with_role(Role::Seeding)
             })),
             Action::Compare if role != Role::Standby => Err(refusal(

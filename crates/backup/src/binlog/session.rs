@@ -39,7 +39,7 @@ impl Session {
             ..Self::default()
         };
         let (mut assignments, mut character_sets) = (Vec::new(), None);
-        let (mut microseconds, mut collations) = (0, Vec::new());
+        let (mut microseconds, mut collations) = (0, "0".to_owned());
         // A variable has no length, so an unknown one ends the list. The server writes new ones last.
         let mut read_variable = || {
             let mut integer = |length| Some(number(take(length)?, 0, length as usize));
@@ -79,7 +79,8 @@ impl Session {
                 128 => microseconds = integer(3)?,
                 131 => {
                     for _ in 0..integer(1)? {
-                        collations.push(format!("{}={}", integer(2)?, integer(2)?));
+                        let [_character_set, collation] = [integer(2)?, integer(2)?];
+                        collations += &format!(", {collation}");
                     }
                 }
                 _ => return None,
@@ -92,11 +93,11 @@ impl Session {
             "timestamp = {}.{microseconds:06}",
             number(event, 0, 4)
         ));
-        // From MariaDB 11.2, this decides the default collation of each character set.
+        // From MariaDB 11.2, this decides the default collation of each character set. It takes names, and the event has numbers.
         session.settings = vec![format!(
-            "SET {} /*M!110200 , character_set_collations = '{}' */",
+            "SET {} /*M!110200 , character_set_collations = (SELECT IFNULL(GROUP_CONCAT(character_set_name, '=', full_collation_name), '') \
+             FROM information_schema.collation_character_set_applicability WHERE id IN ({collations})) */",
             assignments.join(", "),
-            collations.join(",")
         )];
         if let Some([client, connection, server]) = character_sets {
             // `character_set_client` does not accept the number of a UCA 14 collation, which is the default of MariaDB 11.8.
@@ -132,7 +133,8 @@ mod tests {
             last.unwrap().settings,
             [
                 "SET sql_auto_is_null = 0, check_constraint_checks = 1, explicit_defaults_for_timestamp = 1, foreign_key_checks = 1, unique_checks = 1, \
- sql_if_exists = 0, sql_mode = 1411383296, timestamp = 1798619457.000000 /*M!110200 , character_set_collations = '' */",
+ sql_if_exists = 0, sql_mode = 1411383296, timestamp = 1798619457.000000 /*M!110200 , character_set_collations = \
+ (SELECT IFNULL(GROUP_CONCAT(character_set_name, '=', full_collation_name), '') FROM information_schema.collation_character_set_applicability WHERE id IN (0)) */",
                 "SET collation_connection = 33",
                 "SET character_set_client = @@character_set_connection, collation_connection = 33, collation_server = 8"
             ]

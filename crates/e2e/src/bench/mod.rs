@@ -10,6 +10,7 @@ pub(crate) mod load;
 mod paths;
 mod policy;
 mod results;
+mod standby;
 mod sysbench;
 mod up;
 mod zones;
@@ -50,6 +51,8 @@ enum What {
     Backup(crate::backup::bench::Backup),
     /// The cost of the address, failovers under load, and many clients that reconnect.
     Load(load::Load),
+    /// A standby site's lag beside MariaDB's own replication, its memory, and the pause of a switch.
+    Standby(standby::Standby),
     /// The time of `quorate up`, for a new site and without changes.
     Up(up::Up),
     /// A commit's time and the outages on a site in three zones.
@@ -123,6 +126,7 @@ impl Bench {
             What::Policy(policy) => policy.measure(),
             What::Backup(backup) => backup.measure(),
             What::Load(load) => load.measure(),
+            What::Standby(standby) => standby.measure(),
             What::Up(up) => up.measure(),
             What::Zones(zones) => zones.measure(),
         }

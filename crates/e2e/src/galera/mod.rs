@@ -1,6 +1,7 @@
 //! Galera on the hosts of a lab: with Quorate's agents as [`quorate up`](Site) builds it, or with [Debian's agents](stock).
 
 pub(crate) mod keepalived;
+pub mod pair;
 pub mod rented;
 mod site;
 pub mod stock;

@@ -56,7 +56,8 @@ fn own_target(workstation: &Workstation) -> Option<Target> {
 
 fn target(workstation: &Workstation, user: &str, password: String) -> Target {
     Target {
-        trusted: Some(workstation.path(Workstation::TRUSTED)).filter(|file| file.exists()),
+        trusted: Some(workstation.path(Workstation::TRUSTED))
+            .filter(|file| file.exists() && !workstation.way_in().is_connector),
         address: workstation.virtual_address(),
         port: workstation.way_in().port(3306),
         user: user.to_owned(),

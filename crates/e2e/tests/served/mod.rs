@@ -19,6 +19,7 @@ mod plans;
 mod providers;
 mod restores;
 mod scripts;
+mod second_site;
 mod services;
 pub(crate) mod suite;
 mod upgrade;

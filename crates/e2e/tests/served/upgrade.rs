@@ -42,9 +42,9 @@ fn a_site_of_the_last_release_is_upgraded_by_up_and_loses_a_host() {
 }
 
 /// As the package does.
-fn replace_program(scene: &Scene<'_>, program: &Path) {
+pub fn replace_program(scene: &Scene<'_>, program: &Path) {
     scene.case("the program is replaced on one host at a time", |scene| {
-        for host in scene.lab.hosts() {
+        for host in &scene.lab.hosts()[..3] {
             std::fs::copy(program, host.path("/usr/sbin/quorate.new").unwrap()).unwrap();
             host.shell("mv /usr/sbin/quorate.new /usr/sbin/quorate && systemctl reload quorate")
                 .unwrap();

@@ -160,7 +160,12 @@ impl World {
             }
             // Many records lead to the same step, and each is followed once.
             let mut choices = Vec::new();
-            for other in self.sites[1 - index].sent.iter().map(|sent| Some(&**sent)).chain([None]) {
+            for other in self.sites[1 - index]
+                .sent
+                .iter()
+                .map(|sent| Some(&**sent))
+                .chain([None])
+            {
                 let own = [false, true]
                     .map(|is_overdue| self.situation(index, other, is_overdue).step())
                     .into_iter()

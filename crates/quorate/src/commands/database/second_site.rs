@@ -374,7 +374,11 @@ pub fn reseed(context: &Context) -> Result {
         pair.wait(|record| {
             if asked_at.elapsed() >= 40 * POLL_EVERY {
                 asked_at = Instant::now();
-                let problems = reported(context).map_or(Vec::new(), |(_, report)| report.problems);
+                // A report from before the request has the problems that the copy is to end.
+                let problems = reported(context)
+                    .ok()
+                    .filter(|(_, report)| report.role == quorate_status::second_site::Role::Seeding)
+                    .map_or(Vec::new(), |(_, report)| report.problems);
                 if let Some(problem) = problems
                     .iter()
                     .find(|problem| problem.code != quorate_problem::Code::StandbyMissing)
