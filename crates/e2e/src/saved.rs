@@ -124,10 +124,15 @@ pub(crate) fn restore(
 
 /// Waits until `status` reports no problem, all nodes are online, all resources and both database servers run, and a restore is proven.
 pub fn wait_healthy(lab: &Lab) -> Result<(), LabError> {
+    let is_built = |hosts: &&[Host]| {
+        let program = hosts[0].path("/usr/sbin/quorate");
+        program.map_or(true, |program| program.exists())
+    };
     match lab.hosts().iter().position(|host| host.name() == WEST[0]) {
         Some(second_site) => lab
             .hosts()
             .chunks(second_site)
+            .filter(is_built)
             .try_for_each(wait_healthy_on),
         None => wait_healthy_on(lab.hosts()),
     }

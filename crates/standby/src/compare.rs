@@ -8,6 +8,7 @@ use quorate_backup::compare::Snapshot;
 use quorate_backup::now_ms;
 use quorate_backup::server::Server;
 use quorate_mariadb::inventory::{self, ACCOUNTS};
+use quorate_mariadb::statement::quoted;
 use serde::{Deserialize, Serialize};
 
 use crate::accounts::Accounts;
@@ -78,6 +79,10 @@ impl Reading {
     fn finish(mut self) -> Result<Sums> {
         self.snapshot.read_rows(&mut self.server, true, &|_| {})?;
         self.snapshot.inventory.groups.remove(ACCOUNTS);
+        let probes = format!("{}.", quoted(quorate_probe::ACCOUNT));
+        self.snapshot
+            .rows
+            .retain(|table, _| !table.starts_with(&probes));
         Ok(Sums {
             series: series(&mut self.second.0)?,
             definitions: self

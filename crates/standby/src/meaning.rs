@@ -16,9 +16,9 @@ pub enum Meaning {
     Unknown,
 }
 
-/// Whether a table has the state of one site, such as its role or its timeline.
+/// Whether a table has the state of one site, such as its role, its timeline or what its probes write.
 pub fn is_sites_own([database, table]: &[String; 2]) -> bool {
-    database == "mysql" && table.starts_with("quorate_")
+    database == quorate_probe::ACCOUNT || database == "mysql" && table.starts_with("quorate_")
 }
 
 /// The statement without `SET STATEMENT … FOR`.
@@ -105,4 +105,11 @@ fn only_changes_of_the_schema_are_run_as_statements() {
             assert_eq!(of(statement), meaning, "{statement}");
         }
     }
+}
+
+#[test]
+fn a_probes_row_is_no_write_of_a_client() {
+    let is_own = |database: &str, table: &str| is_sites_own(&[database, table].map(str::to_owned));
+    assert!(is_own("quorate_probe", "probe") && is_own("mysql", "quorate_pair"));
+    assert!(!is_own("shop", "quorate_pair") && !is_own("mysql", "time_zone"));
 }

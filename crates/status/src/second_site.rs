@@ -284,11 +284,11 @@ impl SecondSite {
         let comparison = match self.compared_ms {
             None => "not yet".to_owned(),
             Some(at_ms) if self.differences.is_empty() => format!(
-                "{}, {} tables equal",
+                "{} ago, {} tables equal",
                 when::ago(now_ms, at_ms),
                 self.compared_tables
             ),
-            Some(at_ms) => format!("{}, DIFFERENT", when::ago(now_ms, at_ms)),
+            Some(at_ms) => format!("{} ago, DIFFERENT", when::ago(now_ms, at_ms)),
         };
         format!(
             "{}\n  Lost if {primary} failed now: {loss}\n  Compared: {comparison}\n\n",
