@@ -156,6 +156,19 @@ pub fn wait_healthy_on(hosts: &[Host]) -> Result<(), LabError> {
     })
 }
 
+/// A standby does not run an address that it shares with its primary.
+fn without_shared_address(status: &Value) -> Value {
+    let mut status = status.clone();
+    if status["second_site"]["role"] == "standby"
+        && status["tickets"][0]["is_granted"] == false
+        && let Some(resources) = status["resources"].as_array_mut()
+    {
+        resources
+            .retain(|resource| resource["id"] != "address" && resource["id"] != "address-drain");
+    }
+    status
+}
+
 pub(crate) fn is_healthy(status: &Value) -> bool {
     let is_so = || {
         let members = status["galera"][0]["members"].as_array()?.iter();
@@ -172,7 +185,7 @@ pub(crate) fn is_healthy(status: &Value) -> bool {
                     .flatten()
                     .all(|it| it["state"] == "served" && it["spare_hosts"] != 0)
                 && !status["backups"]["last_test"].is_null()
-                && crate::cluster::unfinished(status).is_none(),
+                && crate::cluster::unfinished(&without_shared_address(status)).is_none(),
         )
     };
     is_so() == Some(true)

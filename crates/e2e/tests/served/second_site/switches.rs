@@ -1,13 +1,16 @@
 //! Planned switches, and a disaster.
 
 use std::collections::BTreeSet;
+use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
 use std::time::Duration;
 
 use quorate_core::base::rng::Rng;
 use quorate_e2e::applications::{self, Account, Address, Application, Endpoint};
 use quorate_e2e::connector::Connector;
+use quorate_e2e::galera::pair::Side;
 use quorate_e2e::galera::{self, pair};
 use quorate_e2e::{Client, Judge};
+use quorate_lab::Lab;
 
 use super::super::PATIENCE;
 use super::{
@@ -15,6 +18,25 @@ use super::{
     writer,
 };
 use crate::common;
+
+/// MariaDB does not synchronize a partitioned table's `.par` file, so a pulled cord can damage one server's copy of a new table.
+/// Until the result is dropped, an operator runs the repair that `status` then advises.
+fn repair_when_advised(lab: &Lab) -> Sender<()> {
+    let (hosts, (sender, ended)) = (lab.hosts().to_vec(), channel());
+    std::thread::spawn(move || {
+        while ended.recv_timeout(Duration::from_secs(15)) == Err(RecvTimeoutError::Timeout) {
+            for side in hosts.chunks(pair::WEST.len()).map(Side) {
+                let status = side.status();
+                let mut problems = status["blocked"].as_array().into_iter().flatten();
+                if problems.any(|problem| problem["code"] == "galera-tables-unreadable") {
+                    let result = writer(side).run(["quorate", "--yes", "database", "repair"]);
+                    eprintln!("repaired a server's unreadable table: {result:?}");
+                }
+            }
+        }
+    });
+    sender
+}
 
 #[test]
 fn ten_switches_there_and_back_lose_nothing_although_cords_are_pulled() {
@@ -31,7 +53,7 @@ fn ten_switches_there_and_back_lose_nothing_although_cords_are_pulled() {
         let judge = Judge::start(lab, &common::program().unwrap()).unwrap();
         judge.watch(&deployments).unwrap();
 
-        let rng = &mut Rng::new(1);
+        let (rng, _operator) = (&mut Rng::new(1), repair_when_advised(lab));
         for round in 0..20 {
             let [primary, standby] = paired(lab);
             let host = writer(primary);
