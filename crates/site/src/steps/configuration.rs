@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use quorate_model::crm::{self, OnExisting};
+use quorate_probe::settings::ADDRESS_TICKET;
 
 use super::{Change, ChangeKind, Run, Step, Steps, diff, in_turn, items, poll, strings};
 use crate::host::{Script, cmd};
@@ -156,9 +157,13 @@ fn describe(run: &Run<'_>, live: &str, merged: &Merged) -> Change {
 /// What the change would do to running services, and the part of that which clients would notice.
 fn effects(run: &Run<'_>, lead: &str, merged: &Merged) -> (String, Vec<String>) {
     let plan = cmd!["quorate", "--json", "plan", "-"].allowing(3);
-    let impact = &run
-        .json(lead, &plan.with_input(&merged.text))
-        .unwrap_or_default()["impact"];
+    // The primary gets the ticket of a shared address before the change, but after this preview.
+    let is_granted = |line: &&str| {
+        line.starts_with("rsc_ticket ") && line.contains(ADDRESS_TICKET) && !run.site.is_standby()
+    };
+    let lines = merged.text.split_inclusive('\n');
+    let text = String::from_iter(lines.filter(|line| !is_granted(line)));
+    let impact = &run.json(lead, &plan.with_input(&text)).unwrap_or_default()["impact"];
     let (mut all, mut noticed) = (String::new(), Vec::new());
     for effect in items(&impact["services"]) {
         let [name, what] = ["resource", "what"].map(|key| effect[key].as_str().unwrap_or_default());

@@ -175,15 +175,18 @@ pub fn write<'a>(run: &'a Run<'a>, step: &Step<'a>, files: Vec<File>) -> Steps<'
     let change = move || {
         let outdated = find_outdated(run, host, &files)?;
         let replaced = outdated.iter().filter(|it| it.is_replaced());
-        // First, so that an interruption cannot leave a changed file without its restart.
-        let script = Script::from_iter(affected(&outdated).into_iter().map(Unit::request))
+        // First, so that an interruption cannot leave a changed file without its restart. Last, for a unit that systemd has restarted meanwhile.
+        let request = Script::from_iter(affected(&outdated).into_iter().map(Unit::request));
+        let script = request
+            .clone()
             .then(
                 replaced
                     .map(|it| it.file.given_to(&it.file.loader))
                     .collect(),
             )
             .then(sh!(begin_replacing_files))
-            .then(Script::from_iter(outdated.iter().map(replace)));
+            .then(Script::from_iter(outdated.iter().map(replace)))
+            .then(request);
         run.execute(host, &script)
     };
     in_turn([
