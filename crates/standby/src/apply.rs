@@ -121,7 +121,7 @@ impl<'s> Applier<'s> {
                 (self.statements, self.is_compound) = (Some(0), is_compound);
             }
             Content::Table(table, _) if meaning::is_sites_own(&table) => {
-                drop(self.tables.remove(&table_id(event)))
+                drop(self.tables.remove(&table_id(event)));
             }
             Content::Table(..) => drop(self.tables.insert(table_id(event), event.to_vec())),
             Content::Rows => self.take_rows(format, event)?,

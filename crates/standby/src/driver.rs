@@ -360,7 +360,7 @@ impl Driver {
             Action::Reseed => self.site.note(Activity::Driving, Ok(())),
             Action::Compare => {
                 (self.is_comparison_asked, self.compare_at, self.comparing) =
-                    (true, Instant::now(), None)
+                    (true, Instant::now(), None);
             }
             _ => {}
         }

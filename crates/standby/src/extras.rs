@@ -48,7 +48,7 @@ fn select(site: &Site, number: u64, out: &File, is_wanted: fn(&Content) -> bool)
             })?;
             match item {
                 Some(Item::Transaction(transaction)) if is_selected => {
-                    ranges.push((reader.format().to_vec(), transaction.bytes))
+                    ranges.push((reader.format().to_vec(), transaction.bytes));
                 }
                 Some(_) => {}
                 None => break,

@@ -178,7 +178,7 @@ impl Follower {
                 applier.take(stored, transaction, format, event)
             })? {
                 Some(Item::Transaction(transaction)) => {
-                    applier.finish(&transaction, segment.after_ms)
+                    applier.finish(&transaction, segment.after_ms);
                 }
                 Some(Item::Format(_)) => {}
                 _ => return Err(damaged("a file of received transactions is incomplete")),

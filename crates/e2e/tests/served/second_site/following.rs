@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use quorate_e2e::Fault;
 use quorate_e2e::galera::pair::{self, Side, WEST_FILE};
 use quorate_lab::Lab;
 
@@ -77,7 +78,7 @@ fn schema_changes_are_applied_once(lab: &Lab, east: Side<'_>, west: Side<'_>) {
     });
     swap_during(&|| {
         let host = writer(west);
-        host.pull_cord().unwrap();
+        Fault::PullCord.inject(host).unwrap();
         until("the standby has another writer", || {
             writer(west).name() != host.name()
         });

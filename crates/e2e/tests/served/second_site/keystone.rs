@@ -1,5 +1,6 @@
 //! A standby for a cloud.
 
+use quorate_e2e::Fault;
 use quorate_e2e::galera::pair;
 use quorate_e2e::galera::{Services, Site};
 use quorate_e2e::saved::with_openstack;
@@ -35,7 +36,7 @@ fn tokens_and_credentials_stay_valid_on_a_promoted_standby() {
     user.become_alice();
     compare(west);
 
-    east.0.iter().for_each(|host| host.pull_cord().unwrap());
+    Fault::PullCord.inject_all(east.0).unwrap();
     super::wait_for_problem(west, "other-site-unreachable");
     operate(
         writer(west),

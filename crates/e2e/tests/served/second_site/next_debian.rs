@@ -1,11 +1,11 @@
 //! A standby as the way to the next Debian.
 
-use quorate_e2e::Judge;
 use quorate_e2e::applications::{self, Application, Endpoint};
 use quorate_e2e::galera::pair::{self, WEST, WEST_FILE};
 use quorate_e2e::galera::{Services, Site};
 use quorate_e2e::releases::Release;
 use quorate_e2e::saved::wait_healthy_on;
+use quorate_e2e::{Fault, Judge};
 use quorate_lab::{Lab, LabOptions, VIRTUAL_ADDRESS};
 
 use super::super::Scene;
@@ -85,7 +85,7 @@ fn a_debian_12_site_of_the_last_release_becomes_a_debian_13_site_under_wordpress
     assert_eq!([old, new].map(copies), [0, 0]);
 
     // The old hosts are switched off, and the new site's file takes the place of theirs.
-    old.0.iter().for_each(|host| host.pull_cord().unwrap());
+    Fault::PullCord.inject_all(old.0).unwrap();
     let text = workstation.read(WEST_FILE).unwrap();
     let alone = text.split("\n[other_site]").next().unwrap();
     workstation.write(WEST_FILE, alone).unwrap();

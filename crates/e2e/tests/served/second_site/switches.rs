@@ -9,7 +9,7 @@ use quorate_e2e::applications::{self, Account, Address, Application, Endpoint};
 use quorate_e2e::connector::Connector;
 use quorate_e2e::galera::pair::Side;
 use quorate_e2e::galera::{self, pair};
-use quorate_e2e::{Client, Judge};
+use quorate_e2e::{Client, Fault, Judge};
 use quorate_lab::Lab;
 
 use super::super::PATIENCE;
@@ -73,7 +73,7 @@ fn ten_switches_there_and_back_lose_nothing_although_cords_are_pulled() {
                 host.shell("systemd-run -q quorate --yes database switch")
                     .unwrap();
                 std::thread::sleep(Duration::from_millis(rng.below(1200)));
-                victim.pull_cord().unwrap();
+                Fault::PullCord.inject(victim).unwrap();
                 std::thread::sleep(Duration::from_secs(2));
                 judge.wait_served(PATIENCE).unwrap();
                 victim.plug_cord().unwrap();
@@ -128,7 +128,7 @@ fn a_disasters_file_has_exactly_the_rows_that_the_standby_lacks() {
         write(50);
         wait_for_problem(east, "other-site-unreachable");
         client.stop();
-        east.0.iter().for_each(|host| host.pull_cord().unwrap());
+        Fault::PullCord.inject_all(east.0).unwrap();
         lab.zones()[1].reconnect().unwrap();
 
         wait_for_problem(west, "other-site-unreachable");
