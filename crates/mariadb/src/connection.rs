@@ -225,7 +225,20 @@ impl Database {
             .collect())
     }
 
-    /// The same for a statement with `N` columns.
+    /// Runs one write outside a transaction. Galera aborts a write that meets a schema change or another server's write, so it is repeated within `limit`.
+    pub fn write(&mut self, statement: &str, limit: Duration) -> Result<()> {
+        let began = Instant::now();
+        loop {
+            match self.query(statement, limit) {
+                Err(error) if error.is_any(&[Cause::Deadlock]) && began.elapsed() < limit => {
+                    std::thread::sleep(Duration::from_millis(20));
+                }
+                result => return result.map(drop),
+            }
+        }
+    }
+
+    /// Like `query`, for a statement with `N` columns.
     pub fn rows<const N: usize>(
         &mut self,
         statement: &str,

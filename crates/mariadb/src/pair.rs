@@ -9,7 +9,6 @@ use crate::{Cause, Database, Result};
 pub const TABLE: &str = "mysql.quorate_pair";
 /// Returns 1 if the site takes writes, and no row if it has no second site.
 pub const IS_OPEN: &str = "SELECT is_open FROM mysql.quorate_pair WHERE id = 1";
-const ATTEMPTS_MAX: u32 = 10;
 
 /// Makes this server the only one that may change the record, and returns whether the site takes writes.
 ///
@@ -23,12 +22,6 @@ pub fn claim(database: &mut Database, token: &str, limit: Duration) -> Result<bo
         Err(error) if error.is_any(&[Cause::NoSuchTable]) => return Ok(true),
         answer => drop(answer?),
     }
-    let mut attempts = 1;
-    while let Err(error) = database.query(&update, limit) {
-        if !error.is_any(&[Cause::Deadlock]) || attempts == ATTEMPTS_MAX {
-            return Err(error);
-        }
-        attempts += 1;
-    }
+    database.write(&update, limit)?;
     Ok(database.query(IS_OPEN, limit)?.concat() != ["0"])
 }

@@ -1,21 +1,22 @@
 //! The loop on the writer. It reads the record, makes the site match its role, and carries out the next step.
 
-use std::ops::ControlFlow;
+mod following;
+mod requests;
+
 use std::time::{Duration, Instant};
 
 use quorate_backup::server::Server;
-use quorate_backup::{disk, log, now_ms, utc};
-use quorate_mariadb::alter::Job;
-use quorate_mariadb::{Cause, Database, imports};
+use quorate_backup::{disk, log, now_ms};
+use quorate_mariadb::Database;
 
 use crate::compare::Comparing;
 use crate::decide::{Situation, Step};
-use crate::follower::{self, Bounds, Follower};
+use crate::follower::{self, Follower};
 use crate::link::Report;
-use crate::record::{Action, Answer, Record, Request, Role, Trouble};
+use crate::record::{Record, Role};
 use crate::site::{Activity, Own, Site};
 use crate::store::Stored;
-use crate::{Error, Result, SHORT, extras, seed, series};
+use crate::{Error, Result, extras, seed, series};
 
 const IDLE: Duration = Duration::from_millis(200);
 /// The pause while clients wait, and that of a server that is not the writer.
@@ -27,9 +28,6 @@ const PATIENCE: Duration = Duration::from_secs(1);
 const CLOSE_MS: i64 = 1000;
 /// A switch that makes no progress for this long is undone.
 const STALL_MAX: Duration = Duration::from_secs(30);
-/// A request is not carried out long after its operator has given up.
-const REQUEST_AGE_MAX_MS: i64 = 600_000;
-const COMPARE_AGAIN: Duration = Duration::from_secs(30);
 
 /// What a server keeps while it is the writer.
 struct Driver {
@@ -231,7 +229,8 @@ impl Driver {
         let (other, role) = (&self.site.settings.other, stored.record.role);
         if role != before {
             log(format!(
-                "Second site: this site changes from {before:?} to {role:?} in term {}.",
+                "Second site: this site {} (term {}).",
+                role.description(),
                 stored.record.term.number
             ));
         }
@@ -301,178 +300,4 @@ impl Driver {
             }
         })
     }
-
-    fn answer(
-        &mut self,
-        server: &mut Server,
-        stored: &mut Stored,
-        request: &Request,
-        other: &Other,
-    ) -> Result {
-        let (next, refusal) = match self.accept(server, stored, request, other)? {
-            Ok(step) => (self.perform(server, stored, step)?, None),
-            Err(refusal) => (stored.record.clone(), Some(refusal)),
-        };
-        let answer = Some(Answer {
-            id: request.id.clone(),
-            refusal,
-        });
-        self.save(&mut server.0, stored, Record { answer, ..next })
-    }
-
-    /// The step for a request, or why it is refused.
-    fn accept(
-        &mut self,
-        server: &mut Server,
-        stored: &mut Stored,
-        request: &Request,
-        other: &Other,
-    ) -> Result<std::result::Result<Step, Trouble>> {
-        if now_ms() - request.at_ms > REQUEST_AGE_MAX_MS {
-            return Ok(Err(Error::failed(format!(
-                "the request of {} has expired",
-                utc(request.at_ms)
-            ))
-            .help("run the command again")
-            .into()));
-        }
-        let record = stored.record.clone();
-        let step = self.situation(&record, other).step_for(request.action);
-        match request.action {
-            _ if step.is_err() => {}
-            Action::Switch { .. } if let Some(work) = unfinished_work(&mut server.0)? => {
-                return Ok(Err(Error::failed(format!(
-                    "{work} is in progress, and would not continue on the other site"
-                ))
-                .help("finish or cancel it first")
-                .into()));
-            }
-            Action::Promote { is_as_is: false } if record.role == Role::Standby => {
-                if let Err(error) = self.apply_the_rest(stored, other) {
-                    // An error of the connection says nothing, and may have left `stored` outdated.
-                    *stored = Stored::read(&mut server.0)?
-                        .filter(|stored| stored.admits(&self.token))
-                        .ok_or(error.clone())?;
-                    return Ok(Err(error.help("try again; to promote the site without what it has not applied, add --as-is").into()));
-                }
-            }
-            // What has failed so far is not the new copy's failure.
-            Action::Reseed => self.site.note(Activity::Driving, Ok(())),
-            Action::Compare => {
-                (self.is_comparison_asked, self.compare_at, self.comparing) =
-                    (true, Instant::now(), None);
-            }
-            _ => {}
-        }
-        Ok(step)
-    }
-
-    fn follower(&mut self, record: &Record) -> Result<&mut Follower> {
-        let running = self.follower.take().filter(|follower| {
-            !follower.spool().is_closed() && follower.spool().received().term == record.applied.term
-        });
-        Ok(self
-            .follower
-            .insert(running.map_or_else(|| Follower::start(self.site, record), Ok)?))
-    }
-
-    fn has_other_series(&self, other: &Other) -> bool {
-        other
-            .report
-            .as_ref()
-            .is_none_or(|report| report.series != self.series)
-    }
-
-    fn apply_the_rest(&mut self, stored: &mut Stored, other: &Other) -> Result {
-        let has_other_series = self.has_other_series(other);
-        let follower = self.follower(&stored.record)?;
-        follower.stop_receiving();
-        while follower.apply(stored, Bounds::default(), has_other_series)? {}
-        Ok(())
-    }
-
-    fn follow(
-        &mut self,
-        database: &mut Database,
-        stored: &mut Stored,
-        other: &Other,
-    ) -> Result<Duration> {
-        let role = other
-            .report
-            .as_ref()
-            .map(|report| report.record.role)
-            .filter(|_| other.is_heard);
-        let is_switching = role.is_some_and(Role::is_switching);
-        self.compare(database, stored, role == Some(Role::Primary))?;
-        let bounds = Bounds {
-            delay_s: if is_switching {
-                0
-            } else {
-                self.site.settings.delay_s
-            },
-            pause_at: self.comparing.as_ref().and_then(Comparing::pause_at),
-        };
-        let has_other_series = self.has_other_series(other);
-        let has_applied = self
-            .follower(&stored.record)?
-            .apply(stored, bounds, has_other_series)?;
-        Ok(if has_applied { Duration::ZERO } else { IDLE })
-    }
-
-    /// Begins, continues or ends a comparison. One that fails is repeated, and `status` shows if none succeeds.
-    fn compare(&mut self, database: &mut Database, stored: &mut Stored, may_begin: bool) -> Result {
-        let period_ms = i64::from(self.site.settings.compare_every_s) * 1000;
-        let is_old = period_ms > 0
-            && stored
-                .record
-                .comparison
-                .as_ref()
-                .is_none_or(|last| now_ms() - last.at_ms >= period_ms);
-        let is_due =
-            may_begin && (is_old || self.is_comparison_asked) && Instant::now() >= self.compare_at;
-        let Some(comparing) = self
-            .comparing
-            .take()
-            .map(Ok)
-            .or_else(|| is_due.then(|| Comparing::begin(self.site)))
-        else {
-            return Ok(());
-        };
-        let accounts = self
-            .follower
-            .as_ref()
-            .and_then(|follower| follower.accounts.as_ref());
-        match comparing.and_then(|comparing| {
-            comparing.advance(self.site, stored.record.applied.number, accounts)
-        }) {
-            Ok(ControlFlow::Continue(comparing)) => self.comparing = Some(comparing),
-            Ok(ControlFlow::Break(comparison)) => {
-                self.is_comparison_asked = false;
-                let record = Record {
-                    comparison: Some(comparison),
-                    ..stored.record.clone()
-                };
-                self.save(database, stored, record)?;
-            }
-            Err(error) => {
-                log(format!(
-                    "Second site: the comparison has failed, and will be repeated: {error}."
-                ));
-                self.compare_at = Instant::now() + COMPARE_AGAIN;
-            }
-        }
-        Ok(())
-    }
-}
-
-/// A procedure whose state only this site has.
-fn unfinished_work(database: &mut Database) -> Result<Option<&'static str>> {
-    let has_import = match database.query(&format!("SELECT 1 FROM {}", imports::TABLE), SHORT) {
-        Err(error) if error.is_any(&[Cause::NoSuchTable]) => false,
-        rows => !rows?.is_empty(),
-    };
-    let has_change = Job::read(database)?.is_some_and(|job| !job.stage.is_over());
-    Ok(has_import
-        .then_some("an import")
-        .or(has_change.then_some("a change of a table")))
 }

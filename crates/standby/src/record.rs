@@ -146,6 +146,20 @@ pub struct Comparison {
 }
 
 impl Role {
+    /// What a site in this role does, for its journal.
+    pub(crate) fn description(self) -> &'static str {
+        match self {
+            Self::Primary => "is the primary",
+            Self::Preparing => "waits for the standby to catch up for a switch",
+            Self::Closing => "stops its writes",
+            Self::Offering { .. } => "waits for the standby to take over",
+            Self::Withdrawing => "asks the standby to undo the switch",
+            Self::Deposed => "is no longer the primary",
+            Self::Seeding => "takes a new copy",
+            Self::Standby => "is the standby",
+        }
+    }
+
     /// Whether clients may write.
     pub fn is_open(self) -> bool {
         matches!(self, Self::Primary | Self::Preparing)

@@ -1,7 +1,5 @@
 //! The record and the request in the site's database.
 
-use std::time::{Duration, Instant};
-
 use quorate_mariadb::pair::TABLE;
 use quorate_mariadb::statement::literal;
 use quorate_mariadb::{Cause, Database};
@@ -38,35 +36,22 @@ pub fn creation(name: &str, follows: bool) -> String {
     )
 }
 
-/// Galera aborts a write that meets a schema change, and a standby may be applying many.
-fn write_request(database: &mut Database, statement: &str) -> Result {
-    let began = Instant::now();
-    loop {
-        match database.query(statement, SHORT) {
-            Err(error) if error.is_any(&[Cause::Deadlock]) && began.elapsed() < SHORT => {
-                std::thread::sleep(Duration::from_millis(50));
-            }
-            result => return Ok(result.map(drop)?),
-        }
-    }
-}
-
 /// Stores a request in the place of the previous one.
 pub fn submit(database: &mut Database, request: &Request) -> Result {
     let value = json(request);
-    write_request(
-        database,
+    Ok(database.write(
         &format!("REPLACE INTO {TABLE} (id, value) VALUES (2, {value})"),
-    )
+        SHORT,
+    )?)
 }
 
 /// Removes a request. The writer may have read it already.
 pub fn retract(database: &mut Database, request: &Request) -> Result {
     let value = json(request);
-    write_request(
-        database,
+    Ok(database.write(
         &format!("DELETE FROM {TABLE} WHERE id = 2 AND value = {value}"),
-    )
+        SHORT,
+    )?)
 }
 
 impl Stored {

@@ -288,7 +288,7 @@ impl SecondSite {
                 when::ago(now_ms, at_ms),
                 self.compared_tables
             ),
-            Some(at_ms) => format!("{} ago, DIFFERENT", when::ago(now_ms, at_ms)),
+            Some(at_ms) => format!("{} ago, and the data differs", when::ago(now_ms, at_ms)),
         };
         format!(
             "{}\n  Lost if {primary} failed now: {loss}\n  Compared: {comparison}\n\n",

@@ -38,6 +38,7 @@ fn the_standby_applies_everything_once_through_failovers_and_breaks() {
         a_long_break_is_made_up_from_the_archive(lab, east, west);
         assert_eq!(copies(west), 0);
         a_difference_is_found_and_a_new_copy_ends_it(east, west);
+        assert_eq!(copies(west), 1);
         operate(
             writer(west),
             "quorate database verify --restore",

@@ -66,14 +66,14 @@ fn wait_for_problem(side: Side<'_>, code: &str) {
     );
 }
 
-/// How often the site has begun to load a copy. Its journals say so.
+/// How often the site has begun to load a new copy. Its journals say so.
 fn copies(side: Side<'_>) -> usize {
     let journals = side
         .0
         .iter()
         .map(|host| host.shell("journalctl -u quorate-watch -o cat").unwrap());
     journals
-        .map(|journal| journal.matches("to Seeding").count())
+        .map(|journal| journal.matches("takes a new copy").count())
         .sum()
 }
 

@@ -191,6 +191,16 @@ fn a_switch_that_is_cut_off_is_undone_or_finished_when_the_link_returns() {
         let [east, west] = paired(lab);
         let (first, second) = (writer(east), writer(west));
         let is_open = |host| sql(host, "SELECT @@global.read_only + 0") == "0";
+        // A lock on the standby keeps it from catching up.
+        second.shell("systemd-run -q -u lock mariadb -e 'LOCK TABLES demo.rows_written WRITE; DO SLEEP(45)'").unwrap();
+        sql(
+            first,
+            "DO SLEEP(1); INSERT INTO demo.rows_written (n) VALUES (1); DO SLEEP(3)",
+        );
+        operate(first, "quorate --yes database switch", 1, "undone");
+        assert!(is_open(first) && !is_open(second));
+        compare(west);
+        paired(lab);
         for cancels in [true, false] {
             // A client's lock holds the closing up, and the link is cut meanwhile.
             first.shell("systemd-run -q mariadb -e 'LOCK TABLES demo.rows_written WRITE; DO SLEEP(4)'; sleep 0.5; systemd-run -q quorate --yes database switch").unwrap();
