@@ -31,11 +31,19 @@ mod slow {
         }
     }
 
-    /// Runs the page's `quorate` lines in one shell and returns their output, or `None` if this machine cannot run a lab.
-    fn run_lab_commands(page: &str, name: &'static str) -> Option<String> {
+    /// The section of the quick start that has this heading.
+    fn quick_start(heading: &str) -> &'static str {
+        include_str!("../../../docs/guides/quick-start.md")
+            .split("\n## ")
+            .find(|section| section.lines().next() == Some(heading))
+            .expect("the quick start has this section")
+    }
+
+    /// Runs the section's `quorate` lines in one shell and returns their output, or `None` if this machine cannot run a lab.
+    fn run_lab_commands(section: &str, name: &'static str) -> Option<String> {
         let _down = Down(name);
         drop(lab_up(&LabOptions::new(name, &["alpha"]))?);
-        let lines = page
+        let lines = section
             .lines()
             .filter_map(|line| line.strip_prefix("lab$ ").or(line.strip_prefix("    ")))
             .filter(|line| line.starts_with("quorate "));
@@ -63,16 +71,12 @@ mod slow {
 
     #[test]
     fn the_lab_cluster_works_by_copy_and_paste() {
-        run_lab_commands(
-            include_str!("../../../docs/guides/lab-cluster.md"),
-            "test-readme-lab",
-        );
+        run_lab_commands(quick_start("Three nodes"), "test-readme-lab");
     }
 
     #[test]
     fn the_quick_start_works_by_copy_and_paste() {
-        let page = include_str!("../../../docs/guides/quick-start.md");
-        if let Some(text) = run_lab_commands(page, "test-quick-start") {
+        if let Some(text) = run_lab_commands(quick_start("Two nodes"), "test-quick-start") {
             let (_, explanation) = text.rsplit_once("quorate explain").unwrap();
             assert!(explanation.contains("target-role"), "{explanation}");
         }
