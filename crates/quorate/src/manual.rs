@@ -93,27 +93,27 @@ fn the_list_of_problems_is_current() {
         (
             Area::Probes,
             "Services and hosts",
-            "A failed probe counts after 5 s. See [probes](../guides/probes.md).",
+            "A failed probe counts after 5 s. See [probes](probes.md).",
         ),
         (
             Area::Galera,
             "The database",
-            "See [Galera](../guides/galera.md#problems), [servers that differ](../guides/galera.md#when-servers-differ) and [definers](../guides/moving-in.md#definers).",
+            "See [Galera](galera.md#problems), [servers that differ](galera.md#when-servers-differ) and [definers](../guides/moving-in.md#definers).",
         ),
         (
             Area::Upkeep,
             "Backups, certificates and imports",
-            "None of these stops the database. See [backups](../guides/backups.md#problems), [certificates](../guides/security.md#certificates) and [imports](../guides/moving-in.md#when-it-fails).",
+            "None of these stops the database. See [backups](backups.md#problems), [certificates](../guides/security.md#certificates) and [imports](../guides/moving-in.md#when-it-fails).",
         ),
         (
             Area::Broker,
             "The message broker",
-            "See [RabbitMQ](../guides/rabbitmq.md).",
+            "See [RabbitMQ](../guides/openstack.md#the-message-brokers).",
         ),
         (
             Area::Cluster,
             "Quorum, fencing and resources",
-            "See [troubleshooting](../guides/troubleshooting.md) and [failover without fencing](../guides/leases.md).",
+            "See [troubleshooting](../guides/troubleshooting.md) and [failover without fencing](leases.md).",
         ),
         (
             Area::Daemon,

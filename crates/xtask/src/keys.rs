@@ -85,7 +85,7 @@ mod tests {
             ("crates/core/src/lib.rs", [true, true]),
             ("Cargo.lock", [true, true]),
             ("crates/e2e/assets/faults.sh", [true, true]),
-            ("docs/guides/lab.md", [false, true]),
+            ("docs/guides/quick-start.md", [false, true]),
             ("README.md", [false, true]),
             ("crates/e2e/cases/vm.toml", [false, false]),
             ("crates/core/tests/main.rs", [false, false]),

@@ -143,7 +143,7 @@ fn the_guides_copy_outlasts_an_emptied_destination() {
     backup(&server);
     write(&server);
     server.kill("archive");
-    let guide = include_str!("../../../../docs/guides/backups.md")
+    let guide = include_str!("../../../../docs/reference/backups.md")
         .split_once("## Keeping a copy")
         .unwrap()
         .1;

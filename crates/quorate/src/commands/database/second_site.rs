@@ -66,7 +66,7 @@ impl Pair {
             Error::new(
                 ErrorCode::Refused,
                 "this site has no second site",
-                "add [other_site] to both site files, as docs/guides/second-site.md describes",
+                "add [other_site] to both site files, as docs/guides/backups.md describes",
             )
         })?;
         Ok(Self {

@@ -122,6 +122,7 @@ impl Recorder<'_> {
         fresh
     }
 
+    /// `page` is relative to the directory of the guides.
     fn record(&self, page: &str) {
         let path =
             Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../../docs/guides/{page}.md"));
@@ -186,7 +187,11 @@ fn the_examples_for_a_cluster_work() {
         lab: &lab,
         workstation: None,
     };
-    let page = include_str!("../../../../../docs/guides/lab-cluster.md").lines();
+    let page = include_str!("../../../../../docs/guides/quick-start.md")
+        .split("\n## ")
+        .find(|section| section.starts_with("Three nodes\n"))
+        .expect("the quick start has this section")
+        .lines();
     for line in page.filter(|it| it.starts_with("    quorate lab exec ")) {
         let mut command = recorder.command(&format!("lab$ {line}")).unwrap();
         assert!(command.status().unwrap().success(), "{line}");
@@ -225,16 +230,13 @@ fn the_examples_for_a_site_work() {
         lab: &lab,
         workstation: Some(&workstation),
     };
-    recorder.record("site-example");
+    recorder.record("openstack");
     let judge = super::judge(&lab);
     for page in [
-        "galera",
-        "rabbitmq",
+        "../reference/galera",
         "security",
-        "openstack",
         "services",
-        "backups",
-        "clients",
+        "../reference/backups",
         "clouds",
     ] {
         recorder.record(page);
@@ -244,26 +246,34 @@ fn the_examples_for_a_site_work() {
 
 #[test]
 fn the_examples_for_a_database_work() {
-    use quorate_e2e::galera::{Services, Site};
-    let lab = match Site::restore(
-        &Site::hosts("test-database-examples"),
-        PROGRAM.as_ref(),
-        Services::Database,
-        1000,
-    ) {
-        Err(error) if error.is_about_the_machine() => return eprintln!("SKIPPED: {error}"),
-        other => other.unwrap(),
+    let hosts = ["db1", "db2", "t1"];
+    let options = quorate_e2e::saved::bare_hosts("test-database-examples", &hosts);
+    let Some(lab) = lab_of(&options) else {
+        return;
     };
-    let (workstation, judge) = (
-        Workstation::open(&lab, PROGRAM.as_ref()).unwrap(),
-        super::judge(&lab),
-    );
+    let [first, second, third] = hosts.map(|name| lab.host(name).unwrap());
+    let workstation = Workstation::open(&lab, PROGRAM.as_ref()).unwrap();
+    workstation
+        .blueprint("mariadb", &[first, second], Some(third))
+        .unwrap();
+    workstation
+        .edit("site.toml", "[services.app]", "[services.demo]")
+        .unwrap();
+    workstation.build().unwrap();
+    let judge = super::judge(&lab);
     let _inbox = quorate_e2e::inbox::Inbox::open(&workstation).unwrap();
     let recorder = Recorder {
         lab: &lab,
         workstation: Some(&workstation),
     };
-    for page in ["notifications", "database-work"] {
+    for page in [
+        "database",
+        "connecting",
+        "notifications",
+        "database-work",
+        "backups",
+        "when-it-breaks",
+    ] {
         recorder.record(page);
     }
     judge.approve(lab.name());

@@ -55,7 +55,7 @@ fn updates(run: &Run<'_>, host: &str) -> Result<Vec<Update>> {
         None => Ok(all),
         Some([name, old, new]) => Err(Error::diagnosed(
             format!("{name} would change from {old} to {new}, which is another release"),
-            "correct the host's package sources; docs/guides/updates.md describes the move to another release",
+            "correct the host's package sources; docs/guides/upgrades.md describes the move to another release",
         )),
     }
 }
