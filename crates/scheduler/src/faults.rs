@@ -56,9 +56,8 @@ pub enum Fault {
 impl std::fmt::Display for Fault {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
-            Fault::Node(node) => write!(f, "node {node} lost"),
+            Fault::Node(node) | Fault::Witness(node) => write!(f, "node {node} lost"),
             Fault::Power(node) => write!(f, "node {node} loses power with its BMC"),
-            Fault::Witness(node) => write!(f, "witness {node} lost"),
             Fault::Resource { resource, node } => write!(f, "{resource} fails on {node}"),
             Fault::Link { node, link } => write!(f, "link {link} of {node} lost"),
             Fault::ServiceLink(node) => write!(f, "service link of {node} lost"),

@@ -153,7 +153,9 @@ pub fn remarks(node: &NodeLine, picture: &Picture) -> String {
         remarks.push("leader".to_owned());
     }
     if node.is_witness {
-        remarks.push("witness".to_owned());
+        // A site with Galera has the role `tiebreaker` in its file, and any other the role `witness`.
+        let has_galera = !picture.galera.is_empty();
+        remarks.push(if has_galera { "tiebreaker" } else { "witness" }.to_owned());
     }
     if node.is_remote {
         remarks.push("remote, non-voting".to_owned());

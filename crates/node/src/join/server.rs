@@ -270,7 +270,7 @@ impl JoinDesk {
             .map_err(|e| broken(e.to_string()))?
             .ok_or_else(|| {
                 Refusal::new(
-                    "this node is a witness and cannot sign certificates",
+                    "this node is not a server, and cannot sign certificates",
                     "create the token on a server and use that server's address",
                 )
             })?;

@@ -196,7 +196,7 @@ fn both_reset(facts: &Facts<'_>) -> Result<Injection> {
                 "this drill resets every server, including `{}`, the node that it is running on",
                 facts.own
             ),
-            "run the drill on a witness, or on another host with --socket and --via\n\
+            "run the drill on a node that is not a server, or on another host with --socket and --via\n\
              with only two nodes, reset both manually and check `quorate history` afterwards",
         ));
     }

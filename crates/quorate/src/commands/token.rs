@@ -52,7 +52,7 @@ pub fn run(args: Args, context: &Context) -> Result {
     if config.witness {
         return Err(Error::new(
             ErrorCode::Credentials,
-            "a witness cannot create tokens: it does not have the key of the certificate \
+            "this node cannot create tokens: it does not have the key of the certificate \
              authority (CA)",
             "create the token on a server",
         ));

@@ -292,7 +292,7 @@ pub fn validate_together(site: &Site, source: &Source<'_>) -> Result<()> {
                     other.is_none(),
                     &at("apis"),
                     &format!("port {} is used by both {} and {}", place.port, endpoint.purpose_at(place), other.unwrap_or_default()),
-                    "choose another `port`, or another `own_port` or `entrance_port` for the controllers' own addresses",
+                    "choose another `port`, or another `own_port` or `entrance_port` for the hosts' own addresses",
                 )?;
             }
         }

@@ -65,7 +65,7 @@ pub fn first_server<'a>(run: &Run<'_>, facts: &'a [Facts]) -> Result<&'a str> {
     let lead = member.or(servers().next().filter(|_| is_new));
     lead.map(|host| host.name.as_str()).ok_or_else(|| {
         Error::diagnosed(
-            "only a witness is left of the cluster",
+            "the only node that is left of the cluster is not a server",
             "save its configuration with `quorate backup`, and run `quorate leave --wipe` on it",
         )
     })

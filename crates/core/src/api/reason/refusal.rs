@@ -75,8 +75,8 @@ reasons! {
         "name the node: `quorate move {resource} NODE` or `quorate ban {resource} NODE`";
     ConflictingMove { resource: String, other: String, constraint: String } = "conflicting-move",
         "{constraint}, which also applies to {resource}", "run `quorate clear {other}` first";
-    MoveToWitness { resource: String, node: NodeName } = "move-to-witness", "cannot move {resource} to {node}: {node} is a witness",
-        "choose a server; a witness runs a resource only if a location constraint names the witness";
+    MoveToWitness { resource: String, node: NodeName } = "move-to-witness", "cannot move {resource} to {node}: {node} is not a server",
+        "choose a server; this node only votes, and runs a resource only if a location constraint names it";
     MoveToOffline { resource: String, node: NodeName } = "move-to-offline-node", "cannot move {resource} to {node}: {node} is offline",
         "start {node}, or choose another node";
     MoveForbidden { resource: String, node: NodeName, why: String, advice: String } = "move-forbidden",
@@ -146,7 +146,7 @@ reasons! {
     // Recovery without quorum.
     HasQuorum = "has-quorum", "the cluster has a leader and quorum, so there is nothing to recover",
         "to remove a node that is permanently lost, run `quorate remove NODE`";
-    RecoverOnWitness = "recover-on-witness", "cannot recover on a witness: it cannot run resources or admit nodes on its own",
+    RecoverOnWitness = "recover-on-witness", "cannot recover on this node: it is not a server, so it cannot run resources or admit nodes on its own",
         "recover on a server. If no server is left, or this node has the newer configuration, run `quorate backup FILE` here and \
          `quorate restore FILE` on a server (after `quorate init` if the server is new)";
     RecoverOnRemote = "recover-on-remote", "cannot recover on a remote member: it has no vote",

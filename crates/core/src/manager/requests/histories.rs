@@ -95,7 +95,7 @@ fn probed<'n>(state: &ClusterState, nodes: impl Iterator<Item = &'n NodeName>) -
         .filter(|node| crate::state::facts::takes_part(state, node))
         .partition(|node| state.is_online(node));
     match (online.is_empty(), offline.is_empty()) {
-        (true, true) => "there is nothing to probe on a witness".to_owned(),
+        (true, true) => "there is nothing to probe on a node that only votes".to_owned(),
         (false, true) => format!("probing again on {}", listed(online)),
         (true, false) => format!("not probed while offline: {}", listed(offline)),
         (false, false) => format!(

@@ -86,7 +86,7 @@ fn left(world: &World<'_>, node: &NodeName) -> String {
     let obstacle = if !state.is_online(node) {
         Some("it is offline")
     } else if !facts::takes_part(state, node) {
-        Some("it is a witness and runs no resources")
+        Some("it only votes, and runs no resources")
     } else if facts::is_in_maintenance(state) {
         Some("the cluster is in maintenance, so nothing starts there")
     } else if facts::is_resting(state, node) {

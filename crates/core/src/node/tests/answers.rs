@@ -189,7 +189,10 @@ fn a_move_to_a_witness_or_an_offline_node_is_refused() {
     check(
         &mut cluster,
         &[
-            ("move db w", "refused: cannot move db to w: w is a witness"),
+            (
+                "move db w",
+                "refused: cannot move db to w: w is not a server",
+            ),
             ("move db n3", "refused: cannot move db to n3: n3 is offline"),
         ],
     );
