@@ -4,7 +4,7 @@
 //! Architecture invariant: `step(now, event) -> effects` and nothing else. No clock, no randomness that was
 //! not given, no I/O, no thread. The daemon and the simulator run the same code.
 //!
-//! The layers are `base`, `api`, `engine`, `state`, `manager` and `node`. Each uses only earlier ones; `tests/layers.rs` has the exact rule.
+//! The layers are `base`, `api`, `engine`, `state`, `manager` and `node`. Each uses only earlier ones; `tests/cluster/layers.rs` has the exact rule.
 #![forbid(unsafe_code)]
 
 pub mod api;

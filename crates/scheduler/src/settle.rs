@@ -6,11 +6,13 @@
 
 mod numbering;
 
+use std::cell::LazyCell;
+
 use crate::Options;
 use crate::diff::{Phase, Task, diff};
 use crate::observe::{Observed, Recovery, UnitState};
 use crate::place::{Cause, Desired};
-use crate::resolve::{Catalog, NodeId, Role};
+use crate::resolve::{Catalog, NodeId, Role, ScopeId};
 use crate::sequence::{Schedule, Work, sequence};
 
 /// Placements that are tried before the first one is taken after all.
@@ -36,7 +38,57 @@ pub(crate) fn settle(
     options: &Options,
     place: Place,
 ) -> (Desired, Schedule) {
-    let now: Layout = (observed.units.iter().map(|it| it.active.first().copied())).collect();
+    // Placement does not consider orders, so it learns only from a schedule that an instance will stay unpromoted.
+    loop {
+        let (desired, schedule) = look_ahead(catalog, observed, options, place);
+        let known = observed.blocked_promotions.len();
+        let found = blocked_promotions(catalog, observed, &desired, &schedule);
+        observed.blocked_promotions.extend(found);
+        if observed.blocked_promotions.len() == known {
+            observed.blocked_promotions.clear();
+            return (desired, schedule);
+        }
+    }
+}
+
+/// The instances that should be promoted and will not be, of the clones whose unpromoted role a mandatory colocation names.
+fn blocked_promotions(
+    catalog: &Catalog,
+    observed: &Observed,
+    desired: &Desired,
+    schedule: &Schedule,
+) -> Vec<(ScopeId, NodeId)> {
+    let mandatory = catalog.colocations.iter().filter(|it| it.is_mandatory());
+    let sides = mandatory.flat_map(|it| {
+        [
+            (it.dependent, it.dependent_role),
+            (it.primary, it.primary_role),
+        ]
+    });
+    let units = sides
+        .filter(|(_, role)| *role == Some(Role::Unpromoted))
+        .flat_map(|(scope, _)| &catalog.scope(scope).units)
+        .filter(|unit| desired.unit(**unit).role == Role::Promoted);
+    let after = LazyCell::new(|| outcome(catalog, present(observed), schedule));
+    let blocked = units.filter_map(|unit| {
+        let (node, role) = after[unit.index()]?;
+        (role == Role::Unpromoted).then_some((catalog.unit(*unit).root, node))
+    });
+    blocked.collect()
+}
+
+fn present(observed: &Observed) -> Layout {
+    let units = observed.units.iter();
+    units.map(|it| it.active.first().copied()).collect()
+}
+
+fn look_ahead(
+    catalog: &Catalog,
+    observed: &mut Observed,
+    options: &Options,
+    place: Place,
+) -> (Desired, Schedule) {
+    let now = present(observed);
     let reach = |observed: &Observed, desired: Desired| {
         let schedule = sequence(
             catalog,

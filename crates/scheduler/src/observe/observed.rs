@@ -1,11 +1,11 @@
 //! The result of observing: the state of each node and unit, and what the histories hold.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_model::status::OperationHistory;
 use quorate_model::text::Text;
 
-use crate::resolve::{Agent, Attributes, NodeId, Requires, Role, Spec, UnitId};
+use crate::resolve::{Agent, Attributes, NodeId, Requires, Role, ScopeId, Spec, UnitId};
 use crate::score::Score;
 
 /// What the status section means at one time.
@@ -29,6 +29,8 @@ pub struct Observed {
     pub recheck_at: Option<i64>,
     /// By scope of an excerpt: the nodes that resources outside it take just before that scope chooses. Empty for a whole catalog.
     pub taken_before: Vec<Vec<NodeId>>,
+    /// Clones, each with a node on which its promotion was found to be blocked. Filled only while a decision is made.
+    pub(crate) blocked_promotions: BTreeSet<(ScopeId, NodeId)>,
     /// By node: the position of its entry in the status section, which decides the numbers of anonymous instances.
     pub(crate) positions: Vec<usize>,
     /// By unit: the unit under which its histories are filed. The instances of an anonymous clone share the first one.

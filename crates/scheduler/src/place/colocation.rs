@@ -36,6 +36,17 @@ impl Placer<'_> {
         sites.into_iter().map(|it| (it.1, it.2)).collect()
     }
 
+    /// The same, and for the unpromoted role also where a promotion is blocked. A constraint must hold whether or not it stays blocked.
+    pub(super) fn possible_sites(&self, item: ScopeId, role: Option<Role>) -> Vec<(NodeId, Score)> {
+        let mut sites = self.sites(item, role);
+        let blocked = &self.observed.blocked_promotions;
+        if role == Some(Role::Unpromoted) && !blocked.is_empty() {
+            let promoted = self.sites(item, Some(Role::Promoted)).into_iter();
+            sites.extend(promoted.filter(|(node, _)| blocked.contains(&(item, *node))));
+        }
+        sites
+    }
+
     /// Drops the nodes on which a cloned group lacks a member: like any group, an instance is there once its last member is.
     fn keep_complete(&self, item: ScopeId, sites: &mut Vec<(NodeId, Score)>) {
         let instances = self
@@ -74,10 +85,13 @@ impl Placer<'_> {
 
     /// 0 or more on the nodes that are the same place as the link's primary, `-INFINITY` on the others.
     pub(super) fn beside(&self, link: &Link) -> Scores {
-        let mut sites = self.sites(link.primary, link.primary_role);
-        if link.binds() {
+        let sites = if link.binds() {
+            let mut sites = self.sites(link.primary, link.primary_role);
             self.keep_complete(link.primary, &mut sites);
-        }
+            sites
+        } else {
+            self.possible_sites(link.primary, link.primary_role)
+        };
         let sites = sites.into_iter();
         // Among several promoted instances, the dependent prefers the best placed.
         let inherits = link.primary_role.is_some() && link.attribute.is_none();

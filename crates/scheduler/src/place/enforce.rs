@@ -83,7 +83,9 @@ impl Placer<'_> {
             let stranded = Scores::only(self.stranded(link).filter(|_| link.binds()));
             let beside = self.beside(link).zip(&stranded, Ord::max);
             let mut forbidden = beside.map(|it| if link.forbids(it >= 0) { -INF } else { 0 });
-            let sites = self.sites(link.dependent, link.dependent_role).into_iter();
+            let sites = self
+                .possible_sites(link.dependent, link.dependent_role)
+                .into_iter();
             let closed = self.closed.by_link.get(&index);
             let is_open = |node: NodeId| closed.is_none_or(|it| it.0.on(node) >= 0);
             let wrong: Vec<_> = sites

@@ -568,3 +568,21 @@ fn explain_names_the_constraints_that_an_unmanaged_resource_breaks() {
         ["app: colocation c", "app: order o"]
     );
 }
+
+#[test]
+fn an_instance_whose_promotion_is_blocked_counts_as_unpromoted() {
+    let text = "clone dbs db meta promotable=true\nlocation role dbs role=Promoted rule 10: defined #uname\n\
+                order o Mandatory: gate:start dbs:promote\n";
+    let apart = "colocation c -inf: app dbs:Unpromoted\n";
+    assert_eq!(running("app db gate", text, apart), "app db gate");
+    let blocked = text.to_owned() + &ban("gate");
+    assert_eq!(running("app db gate", &blocked, apart), "db");
+    // The same when the promoted instance must be demoted.
+    assert_eq!(
+        running("app db gate", &(text.to_owned() + apart), &ban("gate")),
+        "db"
+    );
+    let needs = "colocation c inf: dbs:Unpromoted app\n".to_owned() + &ban("app");
+    assert_eq!(running("app db gate", text, &needs), "db gate");
+    assert_eq!(running("app db gate", &blocked, &needs), "");
+}
