@@ -3,6 +3,7 @@
 use std::fs::File;
 use std::io::{self, BufReader, Read, Seek, SeekFrom, Write};
 use std::ops::Range;
+use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
 use crate::binlog::{Item, Reader, Transaction};
@@ -15,6 +16,8 @@ const BATCH_BYTES_MAX: u64 = 64 << 20;
 
 /// Consecutive transactions of one file.
 pub struct Batch {
+    /// The events that go before them.
+    attached: Vec<u8>,
     file: File,
     ranges: Vec<Range<u64>>,
     pub format: Vec<u8>,
@@ -26,6 +29,7 @@ pub struct Batch {
 impl Batch {
     /// Writes the transactions' events.
     pub fn write(&self, out: &mut dyn Write) -> io::Result<()> {
+        out.write_all(&self.attached)?;
         for range in &self.ranges {
             (&self.file).seek(SeekFrom::Start(range.start))?;
             let length = range.end - range.start;
@@ -51,6 +55,8 @@ pub struct Source {
     file: String,
     offset: u64,
     format: Vec<u8>,
+    /// The events that wait for the next batch.
+    attached: Vec<u8>,
 }
 
 impl Source {
@@ -73,6 +79,7 @@ impl Source {
             file,
             offset: 0,
             format: Vec::new(),
+            attached: Vec::new(),
         })
     }
 
@@ -130,12 +137,18 @@ impl Source {
                 }
             };
             match (verdict, item) {
-                // The transactions before the gap come first.
-                (Verdict::Gap(..), _) if last.is_some() => {
+                // The transactions before it come first.
+                (Verdict::Gap(..) | Verdict::Attach, _) if last.is_some() => {
                     self.continuity = before;
                     break;
                 }
                 (Verdict::Gap(cause, reason), _) => return Ok(Next::Gap(cause, reason)),
+                (Verdict::Attach, Some(Item::Transaction(Transaction { bytes, .. }))) => {
+                    let mut events = vec![0; (bytes.end - bytes.start) as usize];
+                    file.read_exact_at(&mut events, bytes.start)
+                        .map_err(cannot("read", &path))?;
+                    self.attached.extend(events);
+                }
                 (Verdict::Take, Some(Item::Transaction(transaction))) => {
                     bytes += transaction.bytes.end - transaction.bytes.start;
                     match ranges
@@ -155,6 +168,7 @@ impl Source {
         self.format = reader.format().to_vec();
         Ok(last.map_or(Next::Nothing, |last| {
             Next::Batch(Batch {
+                attached: std::mem::take(&mut self.attached),
                 file,
                 ranges,
                 format: self.format.clone(),

@@ -5,7 +5,9 @@
 
 use std::collections::BTreeMap;
 
-use quorate_backup::binlog::statement::{GARBLED, IGNORED_BY_GALERA, applying, substitute};
+use quorate_backup::binlog::statement::{
+    GARBLED, IGNORED_BY_GALERA, alters_routine, applying, substitute,
+};
 use quorate_backup::binlog::{Content, Session, Transaction, as_whole_statement, table_id};
 use quorate_backup::server::Server;
 use quorate_backup::{log, size};
@@ -41,8 +43,18 @@ pub struct Applier<'s> {
     /// How many schema changes the current transaction has had. `None` once it has had rows.
     statements: Option<u32>,
     is_compound: bool,
+    /// The changes of routines since the last transaction of the history.
+    routine_changes: Vec<RoutineChange>,
     /// The primary runs another series of MariaDB, so a statement may be invalid here.
     pub has_other_series: bool,
+}
+
+/// Galera does not replicate it. The primary's writer logs it with a low number of its own, and sends it before the next transaction.
+struct RoutineChange {
+    transaction: Transaction,
+    text: String,
+    database: String,
+    session: Session,
 }
 
 fn bytes(text: &str) -> Vec<u8> {
@@ -57,7 +69,11 @@ fn cannot_apply(what: &str, cause: impl std::fmt::Display) -> Error {
 impl<'s> Applier<'s> {
     pub fn new(site: &'s Site, record: &Record) -> Result<Self> {
         let mut session = Database::own(&site.socket)?;
-        session.query("SET autocommit = 0, wait_timeout = 31536000", SHORT)?;
+        // An annotation would repeat the whole statement, with all of its events, in the log and the write set for each of them.
+        session.query(
+            "SET autocommit = 0, binlog_annotate_row_events = 0, wait_timeout = 31536000",
+            SHORT,
+        )?;
         let packet_bytes = session
             .query("SELECT @@max_allowed_packet", SHORT)?
             .concat()
@@ -74,6 +90,7 @@ impl<'s> Applier<'s> {
             position_ms: record.applied_ms,
             statements: Some(0),
             is_compound: false,
+            routine_changes: Vec::new(),
             has_other_series: false,
         })
     }
@@ -112,11 +129,21 @@ impl<'s> Applier<'s> {
         format: &[u8],
         event: &[u8],
     ) -> Result {
-        if transaction.gtid.number <= self.position.number {
-            return Ok(());
-        }
         match Content::of(format, event) {
+            content if transaction.gtid.number <= self.position.number => {
+                if let Content::Statement { text, database, .. } = content
+                    && alters_routine(&text)
+                {
+                    self.routine_changes.push(RoutineChange {
+                        transaction: transaction.clone(),
+                        text,
+                        database,
+                        session: Session::of(format, event),
+                    });
+                }
+            }
             Content::Begin { is_compound } => {
+                self.change_routines(stored, transaction)?;
                 self.tables.clear();
                 (self.statements, self.is_compound) = (Some(0), is_compound);
             }
@@ -190,6 +217,9 @@ impl<'s> Applier<'s> {
                 ..self.position
             };
             self.position_ms = time_ms;
+        } else if !alters_routine(&transaction.statement) {
+            // This transaction was applied before, and so was what precedes it.
+            self.routine_changes.clear();
         }
     }
 
@@ -222,6 +252,30 @@ impl<'s> Applier<'s> {
         stored.save(&mut self.session, record)?;
         self.uncommitted_bytes = 0;
         self.run(b"COMMIT")
+    }
+
+    /// Runs the changes that precede `next`, unless an earlier attempt has got beyond them.
+    fn change_routines(&mut self, stored: &Stored, next: &Transaction) -> Result {
+        let changes = std::mem::take(&mut self.routine_changes);
+        let intent = stored.record.intent;
+        if changes.is_empty() || intent.is_some_and(|intent| intent.transaction >= next.gtid.number)
+        {
+            return Ok(());
+        }
+        for routine in changes {
+            let change = Change {
+                transaction: &routine.transaction,
+                index: 0,
+                is_compound: false,
+                text: &routine.text,
+                database: &routine.database,
+                session: routine.session,
+            };
+            change
+                .run(&mut Database::own(&self.site.socket)?, &stored.guard())
+                .map_err(|error| cannot_apply(&routine.transaction.statement, error.cause()))?;
+        }
+        Ok(())
     }
 
     fn change_schema(&mut self, stored: &mut Stored, change: &Change<'_>) -> Result {

@@ -4,6 +4,7 @@ use std::fs::File;
 use std::io::{BufReader, BufWriter, Seek, Write};
 use std::path::PathBuf;
 
+use quorate_backup::binlog::statement::alters_routine;
 use quorate_backup::binlog::{Content, Item, MAGIC, Reader};
 use quorate_backup::history::History;
 use quorate_backup::tool::{self, Tool};
@@ -76,10 +77,10 @@ fn select(site: &Site, number: u64, out: &File, is_wanted: fn(&Content) -> bool)
     Ok(count)
 }
 
-/// Whether the site has had a schema change after its transaction with this number.
+/// Whether the site has had a schema change after its transaction with this number. A change of a routine does not count, since it can be repeated.
 pub fn has_schema_change(site: &Site, number: u64) -> Result<bool> {
     let out = tempfile::tempfile_in(&site.config.work_directory).map_err(Error::failed)?;
-    let is_change = |content: &Content| matches!(content, Content::Statement { text, .. } if meaning::of(text) == Meaning::Definition);
+    let is_change = |content: &Content| matches!(content, Content::Statement { text, .. } if meaning::of(text) == Meaning::Definition && !alters_routine(text));
     Ok(select(site, number, &out, is_change)? > 0)
 }
 

@@ -24,6 +24,13 @@ pub fn substitute(statement: &str, has_failed: bool) -> Option<String> {
         .then(|| format!("RENAME TABLE IF EXISTS {names}"))
 }
 
+/// Whether it is `ALTER PROCEDURE` or `ALTER FUNCTION`. No row depends on one, and a repetition changes nothing.
+pub fn alters_routine(statement: &str) -> bool {
+    ["ALTER PROCEDURE", "ALTER FUNCTION"]
+        .iter()
+        .any(|beginning| after(statement, beginning).is_some())
+}
+
 /// Whether a statement changes only accounts.
 pub fn is_about_accounts(statement: &str) -> bool {
     let mut rest = words(statement).skip_while(|it| {

@@ -4,6 +4,7 @@
 //! A running server logs all that it commits, so such a hole is accepted. After a start it is a gap, because the server may have lost or
 //! replaced logs, unless the running server was seen before it had used the hole's numbers.
 
+use crate::binlog::statement::alters_routine;
 use crate::binlog::{Gtid, Item, Transaction};
 use crate::catalog::Head;
 
@@ -22,6 +23,8 @@ pub enum Verdict {
     Skip,
     /// It is the archive's next transaction.
     Take,
+    /// Galera has not replicated it, so it has no number in the history. It goes before the next transaction.
+    Attach,
     /// The timeline cannot continue from this server, for this reason.
     Gap(Cause, String),
 }
@@ -77,6 +80,8 @@ pub struct Continuity {
     known: Known,
     /// Other domains have writes that Galera does not replicate.
     ignores_other_domains: bool,
+    /// The reader runs a change of a routine that Galera has not replicated. The archive cannot hold one.
+    attaches_routines: bool,
     /// The log has reached `last`.
     is_located: bool,
     /// The server has started since its last transaction.
@@ -95,6 +100,7 @@ impl Continuity {
                 false => Known::Pending,
             },
             ignores_other_domains: !head.origin.is_empty(),
+            attaches_routines: false,
             is_located: false,
             has_started: false,
             running_since,
@@ -107,6 +113,7 @@ impl Continuity {
             last,
             known: fingerprint.map_or(Known::Number, Known::Fingerprint),
             ignores_other_domains: true,
+            attaches_routines: true,
             is_located: false,
             has_started: false,
             running_since,
@@ -161,6 +168,9 @@ impl Continuity {
         };
         let gtid = transaction.gtid;
         if gtid.domain != last.domain {
+            if self.attaches_routines && self.is_located && alters_routine(&transaction.statement) {
+                return Verdict::Attach;
+            }
             return match self.ignores_other_domains || !self.is_located {
                 true if self.is_located && changes_definitions(transaction) => Verdict::Gap(
                     Cause::Unlogged,

@@ -329,13 +329,35 @@ fn follow(log: &str, running_since: Option<u64>) -> (Vec<u64>, bool) {
         };
         for item in items {
             match continuity.judge(&item) {
-                Verdict::Skip => {}
+                Verdict::Skip | Verdict::Attach => {}
                 Verdict::Take => taken.push(number),
                 Verdict::Gap(..) => return (taken, true),
             }
         }
     }
     (taken, continuity.judge_end() != Verdict::Skip)
+}
+
+#[test]
+fn a_standby_gets_a_local_change_of_a_routine_and_no_other_definition() {
+    let verdict = |statement: &str| {
+        let mut continuity = Continuity::after(gtid(5), None, None);
+        continuity.judge(&Item::Before(vec![gtid(5)]));
+        continuity.judge(&Item::Transaction(Transaction {
+            gtid: Gtid {
+                domain: 1,
+                ..gtid(1)
+            },
+            statement: statement.to_owned(),
+            is_ddl: true,
+            ..Transaction::default()
+        }))
+    };
+    assert_eq!(verdict("alter function f NO SQL"), Verdict::Attach);
+    assert!(matches!(
+        verdict("ALTER TABLE t ADD c INT"),
+        Verdict::Gap(..)
+    ));
 }
 
 #[test]

@@ -64,10 +64,11 @@ impl Standby {
             primary: primary?,
             standby: standby?,
         };
-        match part {
+        let result = match part {
             Part::Following => writers.following(self.runs),
             Part::Sizes => writers.sizes(&lab, self.runs),
-        }
+        };
+        result.inspect_err(|_| eprintln!("{}", quorate_lab::diagnosis::of(&lab)))
     }
 }
 
@@ -108,7 +109,7 @@ impl Writers<'_> {
         );
         let limited = [
             "timeout",
-            "600",
+            "300",
             "mariadb",
             "--delimiter=//",
             "-e",
@@ -169,10 +170,10 @@ impl Writers<'_> {
         let repeat = |seconds: u32, statement: &str| {
             format!(
                 "BEGIN NOT ATOMIC DECLARE ends DATETIME(6) DEFAULT NOW(6) + INTERVAL {seconds} SECOND; \
-                 WHILE NOW(6) < ends DO DO SLEEP({HEARTBEAT_S}); {statement}; END WHILE; END"
+                 WHILE NOW(6) < ends DO {statement}; DO SLEEP({HEARTBEAT_S}); END WHILE; END"
             )
         };
-        let beat = repeat(LOAD_S + 2, "UPDATE heartbeat SET at = NOW(6)");
+        let beat = repeat(LOAD_S + 5, "UPDATE heartbeat SET at = NOW(6)");
         let sample = repeat(
             LOAD_S - 1,
             "SELECT TIMESTAMPDIFF(MICROSECOND, at, NOW(6)) DIV 1000 FROM heartbeat",
@@ -180,7 +181,8 @@ impl Writers<'_> {
         for _ in 0..runs {
             let (reached, samples) = std::thread::scope(|scope| {
                 let beating = scope.spawn(|| sql(self.primary, &beat));
-                std::thread::sleep(Duration::from_secs(1));
+                // The heartbeat of the previous run is old.
+                self.wait_applied()?;
                 let sampling = scope.spawn(|| sql(self.standby, &sample));
                 let reached = self.load(rate)?;
                 beating.join().expect("it does not panic")?;
@@ -215,7 +217,7 @@ impl Writers<'_> {
         sql(
             self.standby,
             &format!(
-                "SET GLOBAL server_id = 2 // CHANGE MASTER TO MASTER_HOST = '{source}', MASTER_USER = 'replica', MASTER_PASSWORD = 'replica', \
+                "SET GLOBAL server_id = 2, GLOBAL replicate_wild_do_table = '{USER}.%' // CHANGE MASTER TO MASTER_HOST = '{source}', MASTER_USER = 'replica', MASTER_PASSWORD = 'replica', \
              MASTER_SSL = 1, MASTER_SSL_VERIFY_SERVER_CERT = 0, MASTER_LOG_FILE = '{file}', MASTER_LOG_POS = {position} // START SLAVE"
             ),
         )?;
@@ -276,15 +278,17 @@ impl Writers<'_> {
 /// Switches there and back, while a client writes through the connector.
 fn switches(lab: &Lab, runs: usize) -> Result<(), LabError> {
     let client = Client::start(&lab.namespace_file(), galera::target(lab));
+    let wait_served = || match client.wait_success(Instant::now(), Duration::from_secs(60)) {
+        true => Ok(()),
+        false => Err(failure(client.last_error())),
+    };
     let mut pauses_s = Vec::new();
     for _ in 0..2 * runs {
         let writer = pair::wait_paired(lab)?[0].writer()?;
-        std::thread::sleep(Duration::from_secs(3));
+        wait_served()?;
         let began = Instant::now();
         writer.run(["quorate", "--yes", "database", "switch"])?;
-        if !client.wait_success(Instant::now(), Duration::from_secs(60)) {
-            return Err(failure(client.last_error()));
-        }
+        wait_served()?;
         pauses_s.push(client.longest_outage(began).length().as_millis() as f64 / 1000.0);
     }
     let size = pair::wait_paired(lab)?[0]

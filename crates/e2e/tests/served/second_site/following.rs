@@ -34,8 +34,10 @@ fn the_standby_applies_everything_once_through_failovers_and_breaks() {
         );
 
         schema_changes_are_applied_once(lab, east, west);
+        many_small_changes_stay_small_in_the_standbys_log(lab, east, west);
         events_run_only_on_the_primary(lab, east, west);
         a_long_break_is_made_up_from_the_archive(lab, east, west);
+        a_change_that_galera_does_not_replicate_arrives(lab, east, west);
         assert_eq!(copies(west), 0);
         a_difference_is_found_and_a_new_copy_ends_it(east, west);
         assert_eq!(copies(west), 1);
@@ -90,6 +92,43 @@ fn schema_changes_are_applied_once(lab: &Lab, east: Side<'_>, west: Side<'_>) {
         side.0[2].run(["quorate", "galera", "switchover"]).unwrap();
         compare(paired(lab)[1]);
     }
+}
+
+fn many_small_changes_stay_small_in_the_standbys_log(lab: &Lab, east: Side<'_>, west: Side<'_>) {
+    let written = |side| {
+        let status = sql(
+            writer(side),
+            "SHOW GLOBAL STATUS LIKE 'Binlog_bytes_written'",
+        );
+        status.split_once('\t').unwrap().1.parse::<u64>().unwrap()
+    };
+    let before = [east, west].map(written);
+    sql(
+        writer(east),
+        &format!(
+            "USE demo; CREATE TABLE small (n SERIAL PRIMARY KEY); BEGIN; {} COMMIT",
+            "INSERT INTO small () VALUES ();".repeat(1000)
+        ),
+    );
+    compare(paired(lab)[1]);
+    let (sent, applied) = (written(east) - before[0], written(west) - before[1]);
+    assert!(applied < 10 * sent, "{applied} bytes for {sent}");
+}
+
+fn a_change_that_galera_does_not_replicate_arrives(lab: &Lab, east: Side<'_>, west: Side<'_>) {
+    sql(
+        writer(east),
+        "USE demo; CREATE PROCEDURE altered() DO 1; ALTER PROCEDURE altered COMMENT 'later'; INSERT INTO small () VALUES ()",
+    );
+    let comment = "SELECT comment FROM mysql.proc WHERE name = 'altered'";
+    until("each server of both sites has the change", || {
+        let mut servers = east.0[..2].iter().chain(&west.0[..2]);
+        servers.all(|host| {
+            host.run(["mariadb", "-NBe", comment])
+                .is_ok_and(|text| text.trim() == "later")
+        })
+    });
+    compare(paired(lab)[1]);
 }
 
 fn events_run_only_on_the_primary(lab: &Lab, east: Side<'_>, west: Side<'_>) {
