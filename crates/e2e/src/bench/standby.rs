@@ -17,6 +17,7 @@ use crate::wait::{describe, failure};
 
 const LOAD_S: u32 = 20;
 const THREADS: u16 = 8;
+const REPLICA_PORT: u16 = 3316;
 const HEARTBEAT_S: f64 = 0.05;
 
 /// A primary site and its standby.
@@ -88,7 +89,13 @@ impl Writers<'_> {
         let workstation = &self.site.workstation;
         let mut words = sysbench::words((&workstation.virtual_address(), 3306), true, THREADS);
         words[1] = "oltp_write_only".to_owned();
-        run(workstation.command(words).args(options))
+        // The workstation is between the sites, and its round trips would limit the rate.
+        let neighbour = self.site.lab.host(galera::TIEBREAKER)?;
+        let init = neighbour
+            .init()
+            .ok_or_else(|| failure("the tiebreaker is off"))?;
+        let mut command = workstation.command(["nsenter", "--net", "--target", &init.to_string()]);
+        run(command.args(words).args(options))
     }
 
     /// Returns the rate that was reached. A limit of 0 is none.
@@ -203,8 +210,10 @@ impl Writers<'_> {
     fn replicate_with_mariadb(&self) -> Result<(), LabError> {
         let [source, replica] =
             [self.primary, self.standby].map(|host| host.address(Link::Service));
+        // The site undoes a change of its firewall, but admits what is redirected to the database.
         self.primary.shell(&format!(
-            "nft insert rule inet quorate_site input ip saddr {replica} accept"
+            "nft 'add table ip replica; add chain ip replica redirection {{ type nat hook prerouting priority dstnat; }}; \
+             add rule ip replica redirection ip saddr {replica} tcp dport {REPLICA_PORT} dnat to {source}:3306'"
         ))?;
         sql(
             self.primary,
@@ -217,7 +226,7 @@ impl Writers<'_> {
         sql(
             self.standby,
             &format!(
-                "SET GLOBAL server_id = 2, GLOBAL replicate_wild_do_table = '{USER}.%' // CHANGE MASTER TO MASTER_HOST = '{source}', MASTER_USER = 'replica', MASTER_PASSWORD = 'replica', \
+                "SET GLOBAL wsrep_gtid_mode = OFF // SET GLOBAL server_id = 2, GLOBAL replicate_wild_do_table = '{USER}.%' // CHANGE MASTER TO MASTER_HOST = '{source}', MASTER_PORT = {REPLICA_PORT}, MASTER_USER = 'replica', MASTER_PASSWORD = 'replica', \
              MASTER_SSL = 1, MASTER_SSL_VERIFY_SERVER_CERT = 0, MASTER_LOG_FILE = '{file}', MASTER_LOG_POS = {position} // START SLAVE"
             ),
         )?;

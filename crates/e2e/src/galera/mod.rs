@@ -55,7 +55,7 @@ pub fn target(lab: &Lab) -> Target {
     let directory = Workstation::directory(lab);
     let (trusted, way) = (directory.join(Workstation::TRUSTED), WayIn::of(&directory));
     Target {
-        trusted: trusted.exists().then_some(trusted),
+        trusted: (trusted.exists() && !way.is_connector).then_some(trusted),
         port: way.port(3306),
         address: way.address,
         user: USER.to_owned(),
