@@ -74,6 +74,11 @@ impl<'s> Applier<'s> {
             "SET autocommit = 0, binlog_annotate_row_events = 0, wait_timeout = 31536000",
             SHORT,
         )?;
+        // A savepoint's name is logged in the quotes of its client's mode. This mode reads both kinds.
+        session.query(
+            "SET sql_mode = CONCAT_WS(',', NULLIF(@@sql_mode, ''), 'ANSI_QUOTES')",
+            SHORT,
+        )?;
         let packet_bytes = session
             .query("SELECT @@max_allowed_packet", SHORT)?
             .concat()

@@ -13,7 +13,7 @@ use crate::connector::Connector;
 use crate::galera::pair::{self, Side};
 use crate::galera::{self, Site, USER};
 use crate::program::{Profile, build};
-use crate::wait::{describe, failure};
+use crate::wait::{describe, failure, until};
 
 const LOAD_S: u32 = 20;
 const THREADS: u16 = 8;
@@ -38,8 +38,10 @@ pub struct Standby {
 enum Part {
     /// The lag and the highest rate, beside MariaDB's own replication.
     Following,
-    /// The memory for a large transaction, and the pause of a switch.
+    /// The pause of a switch at 0.1 and 1 GB.
     Sizes,
+    /// The memory for a large transaction.
+    Memory,
 }
 
 impl Standby {
@@ -49,7 +51,7 @@ impl Standby {
             .program
             .clone()
             .map_or_else(|| build(Profile::Release), Ok)?;
-        [Part::Following, Part::Sizes]
+        [Part::Following, Part::Sizes, Part::Memory]
             .into_iter()
             .filter(|part| self.only.is_none_or(|only| only == *part))
             .try_for_each(|part| self.measure_part(part, &program))
@@ -68,6 +70,7 @@ impl Standby {
         let result = match part {
             Part::Following => writers.following(self.runs),
             Part::Sizes => writers.sizes(&lab, self.runs),
+            Part::Memory => memory(&lab),
         };
         result.inspect_err(|_| eprintln!("{}", quorate_lab::diagnosis::of(&lab)))
     }
@@ -249,39 +252,49 @@ impl Writers<'_> {
             fill(pair::wait_paired(lab)?[0].writer()?, thousands)?;
             switches(lab, runs)?;
         }
-        let [primary, standby] = pair::wait_paired(lab)?.map(Side::writer);
-        Writers {
-            site: self.site,
-            primary: primary?,
-            standby: standby?,
-        }
-        .memory()
-    }
-
-    /// The highest resident memory of `quorate-watch` on both writers, after larger and larger transactions.
-    fn memory(&self) -> Result<(), LabError> {
-        sql(
-            self.primary,
-            "DROP TABLE filler // CREATE TABLE large (id SERIAL PRIMARY KEY, text TEXT)",
-        )?;
-        for megabytes in [4, 40, 400] {
-            sql(
-                self.primary,
-                &format!(
-                    "INSERT INTO large (text) SELECT REPEAT(SHA1(seq), 25) FROM seq_1_to_{megabytes}000"
-                ),
-            )?;
-            self.wait_applied()?;
-            let peak = "awk '/^VmHWM/ {print int($2 / 1024)}' /proc/$(systemctl show --value -p MainPID quorate-watch)/status";
-            let [sender, follower] = [self.primary, self.standby]
-                .map(|host| host.shell(peak).map(|text| text.trim().parse::<u32>().ok()));
-            println!(
-                "{}",
-                json!({"transaction_mb": megabytes, "sender_peak_mib": sender?, "follower_peak_mib": follower?})
-            );
-        }
         Ok(())
     }
+}
+
+/// The highest resident memory of `quorate-watch` on each site, after larger and larger transactions.
+fn memory(lab: &Lab) -> Result<(), LabError> {
+    let [primary, standby] = pair::wait_paired(lab)?;
+    sql(
+        primary.writer()?,
+        "CREATE TABLE large (id SERIAL PRIMARY KEY, text TEXT, megabytes INT, KEY (megabytes))",
+    )?;
+    for megabytes in [4, 40, 400] {
+        sql(
+            primary.writer()?,
+            &format!(
+                "INSERT INTO large (text, megabytes) SELECT REPEAT(SHA1(seq), 25), {megabytes} FROM seq_1_to_{megabytes}000"
+            ),
+        )?;
+        let count = format!("SELECT COUNT(*) FROM large WHERE megabytes = {megabytes}");
+        // On slow disks, such a commit makes a site move its writer.
+        until(
+            "the standby has the transaction",
+            Duration::from_secs(300),
+            1000,
+            || {
+                Ok(sql(standby.writer()?, &count)
+                    .is_ok_and(|rows| rows.trim() == format!("{megabytes}000")))
+            },
+        )?;
+        let [sender, follower] = [primary, standby].map(peak_mib);
+        println!(
+            "{}",
+            json!({"transaction_mb": megabytes, "sender_peak_mib": sender?, "follower_peak_mib": follower?})
+        );
+    }
+    Ok(())
+}
+
+fn peak_mib(side: Side<'_>) -> Result<Option<u32>, LabError> {
+    let peak = "awk '/^VmHWM/ {print int($2 / 1024)}' /proc/$(systemctl show --value -p MainPID quorate-watch)/status";
+    side.0.iter().try_fold(None, |highest, host| {
+        Ok(host.shell(peak)?.trim().parse().ok().max(highest))
+    })
 }
 
 /// Switches there and back, while a client writes through the connector.

@@ -106,7 +106,7 @@ fn many_small_changes_stay_small_in_the_standbys_log(lab: &Lab, east: Side<'_>, 
     sql(
         writer(east),
         &format!(
-            "USE demo; CREATE TABLE small (n SERIAL PRIMARY KEY); BEGIN; {} COMMIT",
+            "USE demo; CREATE TABLE small (n SERIAL PRIMARY KEY); SET sql_mode = ANSI; BEGIN; {} SAVEPOINT x; INSERT INTO small () VALUES (); COMMIT",
             "INSERT INTO small () VALUES ();".repeat(1000)
         ),
     );
