@@ -24,6 +24,9 @@ use crate::{Error, LONG, Result, SHORT, extras, without_events};
 const STATEMENT_BYTES: usize = 256 << 10;
 /// Transactions are committed together up to this size.
 const COMMIT_BYTES: usize = 1 << 20;
+/// Galera replicates a larger transaction in parts of this size. Sent whole, it could hold all commits up until the agent restarts the server,
+/// and would do so again at each attempt.
+const FRAGMENT_BYTES: usize = 8 << 20;
 
 /// After an error, drop it: that ends its transaction.
 pub struct Applier<'s> {
@@ -77,6 +80,12 @@ impl<'s> Applier<'s> {
         // A savepoint's name is logged in the quotes of its client's mode. This mode reads both kinds.
         session.query(
             "SET sql_mode = CONCAT_WS(',', NULLIF(@@sql_mode, ''), 'ANSI_QUOTES')",
+            SHORT,
+        )?;
+        session.query(
+            &format!(
+                "SET wsrep_trx_fragment_unit = 'bytes', wsrep_trx_fragment_size = {FRAGMENT_BYTES}"
+            ),
             SHORT,
         )?;
         let packet_bytes = session

@@ -261,25 +261,22 @@ fn memory(lab: &Lab) -> Result<(), LabError> {
     let [primary, standby] = pair::wait_paired(lab)?;
     sql(
         primary.writer()?,
-        "CREATE TABLE large (id SERIAL PRIMARY KEY, text TEXT, megabytes INT, KEY (megabytes))",
+        "CREATE TABLE large (id SERIAL PRIMARY KEY, text TEXT)",
     )?;
     for megabytes in [4, 40, 400] {
         sql(
             primary.writer()?,
             &format!(
-                "INSERT INTO large (text, megabytes) SELECT REPEAT(SHA1(seq), 25), {megabytes} FROM seq_1_to_{megabytes}000"
+                "INSERT INTO large (text) SELECT REPEAT(SHA1(seq), 25) FROM seq_1_to_{megabytes}000 // INSERT INTO rows_written (n) VALUES ({megabytes})"
             ),
         )?;
-        let count = format!("SELECT COUNT(*) FROM large WHERE megabytes = {megabytes}");
+        let marker = format!("SELECT COUNT(*) FROM rows_written WHERE n = {megabytes}");
         // On slow disks, such a commit makes a site move its writer.
         until(
             "the standby has the transaction",
             Duration::from_secs(300),
             1000,
-            || {
-                Ok(sql(standby.writer()?, &count)
-                    .is_ok_and(|rows| rows.trim() == format!("{megabytes}000")))
-            },
+            || Ok(sql(standby.writer()?, &marker).is_ok_and(|count| count.trim() == "1")),
         )?;
         let [sender, follower] = [primary, standby].map(peak_mib);
         println!(
@@ -287,6 +284,8 @@ fn memory(lab: &Lab) -> Result<(), LabError> {
             json!({"transaction_mb": megabytes, "sender_peak_mib": sender?, "follower_peak_mib": follower?})
         );
     }
+    let standby = pair::wait_paired(lab)?[1].writer()?;
+    eprint!("{}", standby.shell("quorate database compare")?);
     Ok(())
 }
 
