@@ -13,10 +13,11 @@ use crate::connector::Connector;
 use crate::galera::pair::{self, Side};
 use crate::galera::{self, Site, USER};
 use crate::program::{Profile, build};
-use crate::wait::{describe, failure};
+use crate::wait::{describe, failure, until};
 
 const LOAD_S: u32 = 20;
 const THREADS: u16 = 8;
+const REPLICA_PORT: u16 = 3316;
 const HEARTBEAT_S: f64 = 0.05;
 
 /// A primary site and its standby.
@@ -37,8 +38,10 @@ pub struct Standby {
 enum Part {
     /// The lag and the highest rate, beside MariaDB's own replication.
     Following,
-    /// The memory for a large transaction, and the pause of a switch.
+    /// The pause of a switch at 0.1 and 1 GB.
     Sizes,
+    /// The memory for a large transaction.
+    Memory,
 }
 
 impl Standby {
@@ -48,7 +51,7 @@ impl Standby {
             .program
             .clone()
             .map_or_else(|| build(Profile::Release), Ok)?;
-        [Part::Following, Part::Sizes]
+        [Part::Following, Part::Sizes, Part::Memory]
             .into_iter()
             .filter(|part| self.only.is_none_or(|only| only == *part))
             .try_for_each(|part| self.measure_part(part, &program))
@@ -67,6 +70,7 @@ impl Standby {
         let result = match part {
             Part::Following => writers.following(self.runs),
             Part::Sizes => writers.sizes(&lab, self.runs),
+            Part::Memory => memory(&lab),
         };
         result.inspect_err(|_| eprintln!("{}", quorate_lab::diagnosis::of(&lab)))
     }
@@ -88,7 +92,13 @@ impl Writers<'_> {
         let workstation = &self.site.workstation;
         let mut words = sysbench::words((&workstation.virtual_address(), 3306), true, THREADS);
         words[1] = "oltp_write_only".to_owned();
-        run(workstation.command(words).args(options))
+        // The workstation is between the sites, and its round trips would limit the rate.
+        let neighbour = self.site.lab.host(galera::TIEBREAKER)?;
+        let init = neighbour
+            .init()
+            .ok_or_else(|| failure("the tiebreaker is off"))?;
+        let mut command = workstation.command(["nsenter", "--net", "--target", &init.to_string()]);
+        run(command.args(words).args(options))
     }
 
     /// Returns the rate that was reached. A limit of 0 is none.
@@ -203,8 +213,10 @@ impl Writers<'_> {
     fn replicate_with_mariadb(&self) -> Result<(), LabError> {
         let [source, replica] =
             [self.primary, self.standby].map(|host| host.address(Link::Service));
+        // The site undoes a change of its firewall, but admits what is redirected to the database.
         self.primary.shell(&format!(
-            "nft insert rule inet quorate_site input ip saddr {replica} accept"
+            "nft 'add table ip replica; add chain ip replica redirection {{ type nat hook prerouting priority dstnat; }}; \
+             add rule ip replica redirection ip saddr {replica} tcp dport {REPLICA_PORT} dnat to {source}:3306'"
         ))?;
         sql(
             self.primary,
@@ -217,7 +229,7 @@ impl Writers<'_> {
         sql(
             self.standby,
             &format!(
-                "SET GLOBAL server_id = 2, GLOBAL replicate_wild_do_table = '{USER}.%' // CHANGE MASTER TO MASTER_HOST = '{source}', MASTER_USER = 'replica', MASTER_PASSWORD = 'replica', \
+                "SET GLOBAL wsrep_gtid_mode = OFF // SET GLOBAL server_id = 2, GLOBAL replicate_wild_do_table = '{USER}.%' // CHANGE MASTER TO MASTER_HOST = '{source}', MASTER_PORT = {REPLICA_PORT}, MASTER_USER = 'replica', MASTER_PASSWORD = 'replica', \
              MASTER_SSL = 1, MASTER_SSL_VERIFY_SERVER_CERT = 0, MASTER_LOG_FILE = '{file}', MASTER_LOG_POS = {position} // START SLAVE"
             ),
         )?;
@@ -240,39 +252,48 @@ impl Writers<'_> {
             fill(pair::wait_paired(lab)?[0].writer()?, thousands)?;
             switches(lab, runs)?;
         }
-        let [primary, standby] = pair::wait_paired(lab)?.map(Side::writer);
-        Writers {
-            site: self.site,
-            primary: primary?,
-            standby: standby?,
-        }
-        .memory()
-    }
-
-    /// The highest resident memory of `quorate-watch` on both writers, after larger and larger transactions.
-    fn memory(&self) -> Result<(), LabError> {
-        sql(
-            self.primary,
-            "DROP TABLE filler // CREATE TABLE large (id SERIAL PRIMARY KEY, text TEXT)",
-        )?;
-        for megabytes in [4, 40, 400] {
-            sql(
-                self.primary,
-                &format!(
-                    "INSERT INTO large (text) SELECT REPEAT(SHA1(seq), 25) FROM seq_1_to_{megabytes}000"
-                ),
-            )?;
-            self.wait_applied()?;
-            let peak = "awk '/^VmHWM/ {print int($2 / 1024)}' /proc/$(systemctl show --value -p MainPID quorate-watch)/status";
-            let [sender, follower] = [self.primary, self.standby]
-                .map(|host| host.shell(peak).map(|text| text.trim().parse::<u32>().ok()));
-            println!(
-                "{}",
-                json!({"transaction_mb": megabytes, "sender_peak_mib": sender?, "follower_peak_mib": follower?})
-            );
-        }
         Ok(())
     }
+}
+
+/// The highest resident memory of `quorate-watch` on each site, after larger and larger transactions.
+fn memory(lab: &Lab) -> Result<(), LabError> {
+    let [primary, standby] = pair::wait_paired(lab)?;
+    sql(
+        primary.writer()?,
+        "CREATE TABLE large (id SERIAL PRIMARY KEY, text TEXT)",
+    )?;
+    for megabytes in [4, 40, 400] {
+        sql(
+            primary.writer()?,
+            &format!(
+                "INSERT INTO large (text) SELECT REPEAT(SHA1(seq), 25) FROM seq_1_to_{megabytes}000 // INSERT INTO rows_written (n) VALUES ({megabytes})"
+            ),
+        )?;
+        let marker = format!("SELECT COUNT(*) FROM rows_written WHERE n = {megabytes}");
+        // On slow disks, such a commit makes a site move its writer.
+        until(
+            "the standby has the transaction",
+            Duration::from_secs(300),
+            1000,
+            || Ok(sql(standby.writer()?, &marker).is_ok_and(|count| count.trim() == "1")),
+        )?;
+        let [sender, follower] = [primary, standby].map(peak_mib);
+        println!(
+            "{}",
+            json!({"transaction_mb": megabytes, "sender_peak_mib": sender?, "follower_peak_mib": follower?})
+        );
+    }
+    let standby = pair::wait_paired(lab)?[1].writer()?;
+    eprint!("{}", standby.shell("quorate database compare")?);
+    Ok(())
+}
+
+fn peak_mib(side: Side<'_>) -> Result<Option<u32>, LabError> {
+    let peak = "awk '/^VmHWM/ {print int($2 / 1024)}' /proc/$(systemctl show --value -p MainPID quorate-watch)/status";
+    side.0.iter().try_fold(None, |highest, host| {
+        Ok(host.shell(peak)?.trim().parse().ok().max(highest))
+    })
 }
 
 /// Switches there and back, while a client writes through the connector.
