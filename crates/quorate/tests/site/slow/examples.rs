@@ -256,8 +256,10 @@ fn the_examples_for_a_database_work() {
     workstation
         .blueprint("mariadb", &[first, second], Some(third))
         .unwrap();
+    let text = workstation.read("site.toml").unwrap();
+    let (kept, _) = text.split_once("[services.app]").unwrap();
     workstation
-        .edit("site.toml", "[services.app]", "[services.demo]")
+        .write("site.toml", &format!("{kept}[services.demo]\n"))
         .unwrap();
     workstation.build().unwrap();
     let judge = super::judge(&lab);
