@@ -50,7 +50,7 @@ fn a_witness_does_not_go_on_alone() {
     cluster.cut("n2");
     cluster.run(2_000);
     loses_quorum(&mut cluster, "w");
-    is_refused(&mut cluster, "w", &["n1", "n2"], "witness");
+    is_refused(&mut cluster, "w", &["n1", "n2"], "it is not a server");
 }
 
 const SURVIVOR: &str = "\
