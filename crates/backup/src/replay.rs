@@ -10,6 +10,7 @@ use std::ops::Range;
 use std::time::{Duration, Instant};
 
 use quorate_mariadb::events::{self, Effect};
+use quorate_mariadb::routines;
 use quorate_mariadb::statement::{literal, qualified};
 
 use crate::archive::Archive;
@@ -81,7 +82,7 @@ pub fn run(
 ) -> Result {
     crate::outside::adopt(&mut scratch.server, &scratch.directory)?;
     if point.count == 0 && point.states.is_empty() {
-        return restore_events(point, scratch, Some(events::ENABLED));
+        return finish(point, scratch);
     }
     restore_events(point, scratch, None)?;
     let [position] = scratch.server.row("SELECT @@gtid_slave_pos")?;
@@ -127,6 +128,12 @@ pub fn run(
         "SET GLOBAL gtid_slave_pos = {}",
         literal(&position)
     ))?;
+    finish(point, scratch)
+}
+
+/// Applies what Galera's servers record in tables, because their logs lack it.
+fn finish(point: &Point, scratch: &mut Scratch) -> Result {
+    routines::apply_recorded(&mut scratch.server.0)?;
     restore_events(point, scratch, Some(events::ENABLED))
 }
 

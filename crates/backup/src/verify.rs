@@ -2,6 +2,7 @@
 
 use std::time::Instant;
 
+use quorate_mariadb::routines::{self, Routine};
 use quorate_status::backup::Test;
 
 use crate::archive::Archive;
@@ -68,6 +69,8 @@ struct Tester<'a> {
     archive: &'a Archive,
     progress: Progress<'a>,
     live: Snapshot,
+    /// The live server's altered routines before the snapshot.
+    routines: Vec<Routine>,
     /// The number of the snapshot's last transaction.
     number: u64,
 }
@@ -86,6 +89,7 @@ pub fn restore_test(
     let logging = server.logging()?;
     let (timeline, _) = base::current_head(archive, &logging)?;
     server.catch_up()?;
+    let routines = routines::recorded(&mut server.0)?;
     let mut live = Snapshot::open(&mut server, &mut Server::connect(&config.database.socket)?)?;
     live.read_rows(&mut server, !logging.origin.is_empty(), progress)?;
     let number = server.number_at(&live.place[0], &live.place[1], logging.domain)?;
@@ -99,6 +103,7 @@ pub fn restore_test(
             archive,
             progress,
             live,
+            routines,
             number,
         },
     );
@@ -193,6 +198,11 @@ impl Tester<'_> {
         };
         if different.is_empty() {
             return Ok(restore_ms);
+        }
+        // A server has an altered routine some seconds before or after the archive.
+        let mut server = Server::connect(&self.config.database.socket)?;
+        if routines::recorded(&mut server.0)? != self.routines {
+            return Err(Error::failed("a routine was altered during the test").help("try again"));
         }
         let (named, more) = different.split_at(different.len().min(NAMED_MAX));
         let message = format!(

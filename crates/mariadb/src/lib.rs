@@ -13,6 +13,7 @@ pub mod imports;
 pub mod inventory;
 mod login;
 pub mod pair;
+pub mod routines;
 pub mod sample;
 pub mod statement;
 

@@ -1,4 +1,4 @@
-//! Looks after this host's database server: Quorate's accounts, the scheduled events, and the report of what it contains.
+//! Looks after this host's database server: Quorate's accounts, the scheduled events, altered routines, and the report of what it contains.
 //!
 //! The connection stays open. It keeps its privileges whatever happens to the accounts, so it can repair them.
 
@@ -13,7 +13,7 @@ use quorate_galera::contents::{Contents, some_of};
 use quorate_galera::{Cluster, Role};
 use quorate_mariadb::account::Account;
 use quorate_mariadb::inventory::{self, ACCOUNTS, Inventory};
-use quorate_mariadb::{Database, Result, SqlError, definers, events, sample};
+use quorate_mariadb::{Database, Result, SqlError, definers, events, routines, sample};
 use quorate_probe::settings;
 use quorate_status::events::Event;
 use quorate_status::galera::roster::Roster;
@@ -58,6 +58,7 @@ pub struct Monitor {
     received: u64,
     changes: ChangedTables,
     divergence: Divergence,
+    routines: routines::Follower,
     began: Instant,
 }
 
@@ -78,6 +79,7 @@ impl Monitor {
             received: 0,
             changes: ChangedTables::default(),
             divergence: Divergence::default(),
+            routines: routines::Follower::default(),
             began: now,
         })
     }
@@ -134,6 +136,7 @@ impl Monitor {
                 .keep_accounts()
                 .and_then(|()| self.sync_definitions())
                 .and_then(|()| self.keep_events(role()))
+                .and_then(|()| self.routines.follow(&mut self.database))
                 .and_then(|()| self.read_if_due())
                 .and_then(|()| self.sample_rows())
                 .and_then(|()| self.sample_writes()),

@@ -365,6 +365,7 @@ fn a_local_statement_ends_the_timeline_only_if_later_rows_can_depend_on_it() {
     for (statement, may_create_other_engine, is_gap) in [
         ("DROP TRIGGER IF EXISTS absent", false, false),
         ("DROP TRIGGER present", false, true),
+        ("ALTER PROCEDURE p NO SQL", false, false),
         ("CREATE TABLE `t` (", true, false),
         ("CREATE TABLE `t` (", false, true),
     ] {

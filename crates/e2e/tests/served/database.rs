@@ -15,6 +15,7 @@ fn accounts_and_events_follow_the_writer() {
             accounts,
         );
         scene.case("scheduled events", events);
+        scene.case("altered routines", routines);
         scene.case("a switchover whose target fails", failing_target);
     });
 }
@@ -270,6 +271,36 @@ fn events(scene: &Scene<'_>) {
     });
     runs_only_on(first);
     sql(first, "DROP EVENT demo.tick");
+}
+
+fn routines(scene: &Scene<'_>) {
+    let [first, second] = scene.roles();
+    let all = "SELECT name, security_type, sql_data_access, HEX(comment), modified FROM mysql.proc WHERE db = 'demo' ORDER BY 1";
+    let process_id = |host: &Host| host.run(["pgrep", "-xo", "mariadbd"]).unwrap();
+    let processes = [first, second].map(process_id);
+    sql(
+        first,
+        "USE demo; CREATE FUNCTION earlier() RETURNS INT NO SQL RETURN 1; DO SLEEP(1)",
+    );
+    for statements in [
+        r"ALTER FUNCTION earlier READS SQL DATA COMMENT 'ü '' \\ %'",
+        "CREATE PROCEDURE at_once() DO 1; ALTER PROCEDURE at_once SQL SECURITY INVOKER",
+        "CREATE OR REPLACE PROCEDURE at_once() DO 1",
+    ] {
+        let writer = scene.roles()[0];
+        sql(writer, &format!("USE demo; {statements}"));
+        let wanted = sql(writer, all);
+        scene.switch_over();
+        sql(writer, "DO SLEEP(6)");
+        until("both servers have the writer's routines", || {
+            [first, second].iter().all(|host| sql(host, all) == wanted)
+        });
+        assert_eq!(restored(first, "latest", all), wanted);
+    }
+    for host in [first, second] {
+        host.shell("quorate database verify --restore >&2").unwrap();
+    }
+    assert_eq!([first, second].map(process_id), processes);
 }
 
 fn failing_target(scene: &Scene<'_>) {
