@@ -44,7 +44,7 @@ pub const CLUSTER: &[KnownOption] = &[
     applied("fencing-timeout", Time, "60s", "newer name of `stonith-timeout`"),
     applied("stonith-max-attempts", Score, "10", "failed attempts after which fencing is retried only every `cluster-recheck-interval`"),
     applied("fencing-max-attempts", Score, "10", "newer name of `stonith-max-attempts`"),
-    applied("fence-delay", Time, "1s", "in a two-node cluster, how long the node with the lower priority waits before it fences"),
+    applied("fence-delay", Time, "1s", "in a two-node cluster, how long the node with the lower priority waits before it fences; 10s with SBD"),
     applied("priority-fencing-delay", Time, "0", "head start of the node with the more important resources"),
     applied("startup-fencing", Boolean, "true", "fence nodes that have never been seen"),
     applied("watchdog-fallback", Boolean, "false", "with three or more voters, rely on a node's watchdog once its fence devices have failed"),
