@@ -20,7 +20,6 @@ use super::{
 use crate::common;
 
 /// MariaDB does not synchronize a partitioned table's `.par` file, so a pulled cord can damage one server's copy of a new table.
-/// Some of the administrator's statements also have different results on a site's servers.
 /// Until the result is dropped, an operator runs the repair that `status` then advises.
 fn repair_when_advised(lab: &Lab) -> Sender<()> {
     let (hosts, (sender, ended)) = (lab.hosts().to_vec(), channel());
@@ -29,8 +28,7 @@ fn repair_when_advised(lab: &Lab) -> Sender<()> {
             for side in hosts.chunks(pair::WEST.len()).map(Side) {
                 let status = side.status();
                 let mut problems = status["blocked"].as_array().into_iter().flatten();
-                let codes = ["galera-tables-unreadable", "galera-schemas-differ"];
-                if problems.any(|problem| codes.iter().any(|code| problem["code"] == *code)) {
+                if problems.any(|problem| problem["code"] == "galera-tables-unreadable") {
                     let result = writer(side).run(["quorate", "--yes", "database", "repair"]);
                     eprintln!("repaired a site's servers: {result:?}");
                 }
