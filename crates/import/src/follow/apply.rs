@@ -99,7 +99,12 @@ impl Applier {
                 has_failed,
             } => match meaning(&text, &database, &self.followed) {
                 Meaning::Nothing => {}
-                Meaning::Savepoint => self.run(narrowed(&text))?,
+                // Its name is logged in the quotes of its client's mode. This mode reads both kinds.
+                Meaning::Savepoint => {
+                    self.run("SET sql_mode = 'ANSI_QUOTES'")?;
+                    self.run(narrowed(&text))?;
+                    self.run("SET sql_mode = ''")?;
+                }
                 Meaning::Truncation(table) if !has_failed => {
                     self.truncation = Some(self.truncation_of(&table)?);
                 }

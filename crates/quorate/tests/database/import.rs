@@ -133,7 +133,7 @@ fn a_cutover_takes_every_change_or_leaves_the_source_writable() {
     run(&site, "import --cancel --yes", &["cancelled"]);
     run(&site, &import, &["\"rows\":7"]);
     old.sql("CREATE DATABASE d; CREATE TABLE d.t (n INT); USE shop; BEGIN; INSERT INTO d.t VALUES (1); INSERT INTO orders (n) SELECT seq FROM seq_10_to_30000;
-        SAVEPOINT a; INSERT INTO legacy VALUES ('x', 1); CALL place(5); ROLLBACK TO a; COMMIT; FLUSH LOGS; FLUSH LOGS; DELETE FROM orders WHERE n > 20;
+        SET sql_mode = 'ANSI_QUOTES'; SAVEPOINT a; INSERT INTO legacy VALUES ('x', 1); CALL place(5); ROLLBACK TO a; COMMIT; FLUSH LOGS; FLUSH LOGS; DELETE FROM orders WHERE n > 20;
         UPDATE `it``ems é`, d.t SET price = RAND(), n = 2; TRUNCATE legacy; INSERT INTO legacy VALUES ('y', 2);
         CREATE USER late IDENTIFIED BY 'late-secret'; GRANT SELECT ON `sh%`.* TO late").unwrap();
 
