@@ -44,8 +44,22 @@ pub fn run(args: Args, context: &Context) -> Result {
     };
     let lost: Vec<NodeName> = args.lost.iter().map(named).collect();
     // What a fence device reads counts more than what anybody believes.
-    for node in &lost {
-        let readings = power::read(context, &state, node);
+    eprintln!(
+        "Asking the fence devices for the power state. A device that does not answer takes a while."
+    );
+    let all_readings = std::thread::scope(|scope| {
+        let ask = |node| {
+            let state = &state;
+            scope.spawn(move || power::read(context, state, node))
+        };
+        let threads = Vec::from_iter(lost.iter().map(ask));
+        Vec::from_iter(threads.into_iter().map(|thread| {
+            thread
+                .join()
+                .unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+        }))
+    });
+    for (node, readings) in lost.iter().zip(all_readings) {
         let on = |device: &str| power_off_help(device, node);
         eprintln!("{}", power::heard(&state, node, readings, &on)?);
     }
@@ -58,9 +72,9 @@ pub fn run(args: Args, context: &Context) -> Result {
     let request = Request::Recover { lost, who: who() };
     let exit = connection::change(context, &request)?;
     context.note(
-        "Next: check `quorate status`, then replace the lost nodes with `quorate token create` \
-         here and `echo TOKEN | quorate join -` on each new machine. A lost node that returns \
-         with its old disk is rejected; run `quorate leave --wipe` on it.",
+        "Next: check `quorate status`, then replace the lost nodes. On a site, run `quorate up`. \
+         Otherwise run `quorate token create` here and `echo TOKEN | quorate join -` on each new \
+         machine. Reinstall a lost node, or run `quorate leave --wipe` on it, before it reaches the network.",
     );
     Ok(exit)
 }
