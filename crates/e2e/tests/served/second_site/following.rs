@@ -1,10 +1,12 @@
 //! What a standby applies, and what it reports.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-use quorate_e2e::Fault;
 use quorate_e2e::galera::pair::{self, Side, WEST_FILE};
+use quorate_e2e::{Fault, Workstation};
 use quorate_lab::Lab;
+use serde_json::{Value, json};
 
 use super::{
     administer, compare, copies, on_pair, operate, paired, sql, switch, until, wait_for_problem,
@@ -35,6 +37,8 @@ fn the_standby_applies_everything_once_through_failovers_and_breaks() {
 
         schema_changes_are_applied_once(lab, east, west);
         many_small_changes_stay_small_in_the_standbys_log(lab, east, west);
+        a_savepoint_in_other_quotes_is_applied(lab, east);
+        a_large_transaction_reaches_the_standbys_backups(lab, east, west);
         events_run_only_on_the_primary(lab, east, west);
         a_long_break_is_made_up_from_the_archive(lab, east, west);
         a_change_that_galera_does_not_replicate_arrives(lab, east, west);
@@ -47,6 +51,7 @@ fn the_standby_applies_everything_once_through_failovers_and_breaks() {
             0,
             "equal the live ones",
         );
+        a_switch_is_forced_from_the_workstation(lab, workstation);
     });
 }
 
@@ -106,7 +111,7 @@ fn many_small_changes_stay_small_in_the_standbys_log(lab: &Lab, east: Side<'_>, 
     sql(
         writer(east),
         &format!(
-            "USE demo; CREATE TABLE small (n SERIAL PRIMARY KEY); SET sql_mode = ANSI; BEGIN; {} SAVEPOINT x; INSERT INTO small () VALUES (); COMMIT",
+            "USE demo; CREATE TABLE small (n SERIAL PRIMARY KEY); BEGIN; {} COMMIT",
             "INSERT INTO small () VALUES ();".repeat(1000)
         ),
     );
@@ -115,10 +120,76 @@ fn many_small_changes_stay_small_in_the_standbys_log(lab: &Lab, east: Side<'_>, 
     assert!(applied < 10 * sent, "{applied} bytes for {sent}");
 }
 
+fn a_savepoint_in_other_quotes_is_applied(lab: &Lab, east: Side<'_>) {
+    let insert = "INSERT INTO saved () VALUES ()";
+    sql(
+        writer(east),
+        &format!(
+            "USE demo; CREATE TABLE saved (n SERIAL); SET sql_mode = ANSI; BEGIN; {insert}; SAVEPOINT x; {insert}; COMMIT"
+        ),
+    );
+    compare(paired(lab)[1]);
+}
+
+/// The standby replicates it in parts.
+fn a_large_transaction_reaches_the_standbys_backups(lab: &Lab, east: Side<'_>, west: Side<'_>) {
+    sql(
+        writer(east),
+        "USE demo; CREATE TABLE large (n SERIAL, text TEXT); INSERT INTO large (text) SELECT REPEAT(seq, 200) FROM seq_10000_to_30000",
+    );
+    compare(paired(lab)[1]);
+    for host in &west.0[..2] {
+        operate(
+            host,
+            "quorate database verify --restore",
+            0,
+            "equal the live ones",
+        );
+    }
+    sql(writer(east), "DROP TABLE demo.large");
+}
+
+fn a_switch_is_forced_from_the_workstation(lab: &Lab, workstation: &Workstation) {
+    let ask = |file: &str, words: &str| {
+        let line = format!("quorate --site {file} $access --json --yes database {words}; true");
+        let printed = workstation.shell(&line, &BTreeMap::new()).unwrap();
+        serde_json::from_str::<Value>(&printed).expect(&printed)
+    };
+    let [east, west] = paired(lab);
+    assert_eq!(
+        ask(WEST_FILE, "promote --rehearse")["rehearsal"]["problems"],
+        json!([])
+    );
+    sql(writer(west), "CREATE USER stray");
+    assert_eq!(
+        ask(WEST_FILE, "compare")["differences"],
+        json!(["the account `stray`@`%`"])
+    );
+    wait_for_problem(east, "standby-differs");
+    assert_eq!(ask("site.toml", "switch --force")["primary"], "west");
+    // The difference is reported until the next comparison. The standby has the new primary's accounts by then.
+    until("the first site is the standby", || east.role() == "standby");
+    compare(east);
+    assert_eq!(paired(lab)[0].0[0].name(), west.0[0].name());
+    for (side, line) in [
+        (west, "quorate_site_is_primary 1"),
+        (east, "quorate_site_is_primary 0"),
+    ] {
+        let metrics = side.0[2].run(["quorate", "metrics"]).unwrap();
+        assert!(
+            metrics.contains(line) && metrics.contains("\nquorate_standby_lag_seconds "),
+            "{metrics}"
+        );
+    }
+    let page = r"timeout 5 quorate web & sleep 2; exec 3<>/dev/tcp/127.0.0.1/5408
+        printf 'GET /events HTTP/1.1\r\nHost: 127.0.0.1:5408\r\n\r\n' >&3; grep -om1 'Clients can only read here' <&3";
+    operate(&east.0[2], page, 0, "only read here");
+}
+
 fn a_change_that_galera_does_not_replicate_arrives(lab: &Lab, east: Side<'_>, west: Side<'_>) {
     sql(
         writer(east),
-        "USE demo; CREATE PROCEDURE altered() DO 1; ALTER PROCEDURE altered COMMENT 'later'; INSERT INTO small () VALUES ()",
+        "USE demo; CREATE PROCEDURE altered() DO 1; ALTER PROCEDURE altered COMMENT 'later'; CREATE TABLE next (n SERIAL)",
     );
     let comment = "SELECT comment FROM mysql.proc WHERE name = 'altered'";
     until("each server of both sites has the change", || {
