@@ -9,6 +9,8 @@ use std::time::{Duration, Instant};
 use quorate_lab::{BMC_PASSWORD, Host, Lab, LabOptions, VIRTUAL_ADDRESS};
 use serde_json::Value;
 
+use crate::common;
+
 const HOSTS: [&str; 3] = ["alpha", "beta", "gamma"];
 /// A later version.
 const NEXT: &str = "99.0";
@@ -17,42 +19,6 @@ const DATABASE: &str = "mariadbd mysqld";
 
 fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
-}
-
-/// Packages the program that the workspace's own build left, without its debugging information.
-fn package(version: &str) -> Option<PathBuf> {
-    let target =
-        std::env::var_os("CARGO_TARGET_DIR").map_or_else(|| root().join("target"), PathBuf::from);
-    let (built, small) = (
-        target.join("debug/quorate"),
-        target.join("debug/quorate-stripped"),
-    );
-    if !built.exists() {
-        return None;
-    }
-    let strip = Command::new("strip")
-        .arg("-o")
-        .args([&small, &built])
-        .status();
-    assert!(strip.unwrap().success());
-    let output = Command::new(target.join("debug/xtask"))
-        .args(["package", "--deb-only", "--version", version, "--program"])
-        .arg(&small)
-        .env("DPKG_DEB_COMPRESSOR_TYPE", "gzip")
-        .env("DPKG_DEB_COMPRESSOR_LEVEL", "1")
-        .output()
-        .unwrap();
-    let said = String::from_utf8_lossy(&output.stdout);
-    assert!(
-        output.status.success(),
-        "{said}{}",
-        String::from_utf8_lossy(&output.stderr)
-    );
-    let file = said
-        .lines()
-        .find(|line| line.contains("/quorate_"))
-        .expect("it names the packages");
-    Some(root().join(file))
 }
 
 /// Types a line at a terminal of the host and says yes to whatever it asks.
@@ -156,13 +122,13 @@ fn node<'a>(status: &'a Value, name: &str) -> &'a str {
 
 #[test]
 fn a_newcomer_gets_through_by_copying_the_lines() {
-    let Some(first) = package("1.0") else {
+    let Some(program) = common::built("debug/quorate") else {
         eprintln!(
             "SKIPPED: a_newcomer_gets_through_by_copying_the_lines: build the program first (cargo build -p quorate)"
         );
         return;
     };
-    let next = package(NEXT).expect("it was built just now");
+    let [first, next] = ["1.0", NEXT].map(|version| common::package(&program, version));
     let mut options = LabOptions::new("test-readme", &HOSTS);
     options.install = vec![
         ("/root/quorate_1.0_amd64.deb".into(), first),

@@ -60,15 +60,15 @@ impl<'l> Site<'l> {
         Ok(Self { lab, workstation })
     }
 
-    /// Writes the site file and its secrets.
+    /// Writes the site file for the lab's first three hosts, and its secrets.
     pub fn write(&self, services: Services, detection_ms: u64) -> Result<(), LabError> {
         let (lab, workstation) = (self.lab, &self.workstation);
         let kind = match services {
             Services::Database => "mariadb",
             Services::Keystone => "openstack",
         };
-        let controllers = [lab.host(CONTROLLERS[0])?, lab.host(CONTROLLERS[1])?];
-        workstation.blueprint(kind, &controllers, Some(lab.host(TIEBREAKER)?))?;
+        let hosts = lab.hosts();
+        workstation.blueprint(kind, &[&hosts[0], &hosts[1]], Some(&hosts[2]))?;
         self.adapt(services, detection_ms)
     }
 

@@ -1,6 +1,7 @@
 //! What the tests on lab hosts share.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
+use std::process::Command;
 
 use quorate_lab::{Lab, LabError};
 
@@ -27,4 +28,17 @@ pub fn or_skip(lab: Result<Lab, LabError>) -> Option<Lab> {
         }
         other => Some(other.unwrap_or_else(|error| panic!("{error}"))),
     }
+}
+
+/// Builds the Debian package of a program.
+pub fn package(program: &Path, version: &str) -> PathBuf {
+    let mut xtask = Command::new(built("debug/xtask").expect("it runs the tests"));
+    xtask
+        .args(["package", "--deb-only", "--version", version, "--program"])
+        .arg(program)
+        .env("DPKG_DEB_COMPRESSOR_TYPE", "gzip")
+        .env("DPKG_DEB_COMPRESSOR_LEVEL", "1");
+    let printed = quorate_lab::run::run(&mut xtask).unwrap();
+    let file = printed.lines().find(|line| line.contains("/quorate_"));
+    quorate_testing::cargo::workspace().join(file.expect("it names the packages"))
 }

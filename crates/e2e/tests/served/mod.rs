@@ -7,6 +7,7 @@ mod connect;
 mod connector;
 mod daily;
 mod database;
+mod emergencies;
 mod hangs;
 mod import;
 mod life;

@@ -10,6 +10,9 @@ use quorate_e2e::scenario::galera::GaleraScenario;
 use quorate_e2e::{Judge, Scenario, SiteKind};
 use quorate_lab::Lab;
 
+use super::emergencies::uninstall;
+use super::import::operate;
+use super::plans::up;
 use super::services::pause_keystone;
 use super::{PATIENCE, Scene, until};
 use crate::common;
@@ -39,6 +42,80 @@ fn a_site_of_the_last_release_is_upgraded_by_up_and_loses_a_host() {
     assert!(site.workstation.changes(&[]).unwrap().is_empty());
     loses_a_host(&lab, &program);
     scene.judge.approve("a pulled cord");
+}
+
+#[test]
+fn packages_upgrade_downgrade_and_purge_a_site() {
+    let program = common::program().expect("`cargo xtask e2e` builds it");
+    let Some(released) = Release::FOURTH.program(env!("CARGO_TARGET_TMPDIR")) else {
+        return;
+    };
+    let Some(lab) = common::or_skip(Lab::up(&Site::hosts("test-served"))) else {
+        return;
+    };
+    let [old, new] = [&released, &program].map(|program| Site::open(&lab, program).unwrap());
+    let packages = [
+        ("old.deb", &released, "1.1.0"),
+        ("new.deb", &program, "99.0"),
+    ];
+    for (name, program, version) in packages {
+        let package = common::package(program, version);
+        for host in lab.hosts() {
+            std::fs::copy(&package, host.path(&format!("/var/tmp/{name}")).unwrap()).unwrap();
+        }
+    }
+    let install = "DEBIAN_FRONTEND=noninteractive apt-get install -qy --no-install-recommends";
+    for host in lab.hosts() {
+        old.workstation.install(host, &["kmod", "dbus"]).unwrap();
+        operate(host, &format!("{install} /var/tmp/old.deb"), 0, "");
+    }
+    old.write(Services::Database, 1000).unwrap();
+    old.up().unwrap();
+    wait_healthy(&lab).unwrap();
+    let scene = Scene {
+        lab: &lab,
+        judge: Judge::start(&lab, &released).unwrap(),
+    };
+    let on_each_host = |line: &str| {
+        for host in lab.hosts() {
+            operate(host, line, 0, "");
+            scene.judge.wait_served(PATIENCE).unwrap();
+            until("the node is back", || {
+                let status = host.shell("quorate status; true").unwrap();
+                status.contains("3 of 3 nodes online")
+            });
+        }
+    };
+    let upgrade = |scene: &Scene<'_>| {
+        on_each_host(&format!("{install} /var/tmp/new.deb"));
+        operate(scene.tiebreaker(), "quorate version --release", 0, "");
+        until("the level has risen", || {
+            scene.quorate("version").contains("protocol version 4")
+        });
+        up(&new.workstation, &["--yes"], 0, "The site is up");
+        for _ in 0..2 {
+            let restart = format!(
+                "quorate --yes restart galera --node {}",
+                scene.roles()[1].name()
+            );
+            operate(scene.tiebreaker(), &restart, 0, "");
+            scene.judge.approve("a restart");
+            scene.switch_over();
+        }
+    };
+    scene.case("the upgrade", upgrade);
+    scene.case("the downgrade", |scene| {
+        operate(scene.tiebreaker(), "quorate version --hold 3", 0, "");
+        on_each_host(&format!("{install} --allow-downgrades /var/tmp/old.deb"));
+        on_each_host("systemctl disable --now quorate-watch");
+        up(&old.workstation, &["--yes"], 0, "");
+    });
+    scene.case("the older version restores and switches over", |scene| {
+        operate(scene.roles()[1], "quorate database verify --restore", 0, "");
+        scene.switch_over();
+    });
+    scene.case("the second upgrade", upgrade);
+    uninstall(&scene, "apt-get purge -qy quorate");
 }
 
 /// As the package does.
