@@ -77,9 +77,12 @@ impl Store for Rclone {
     fn create(&self, name: &str) -> Result<Box<dyn Upload>> {
         let partial = self.path(&partial_name());
         let mut tool = Tool::spawn(self.command(&["rcat", &partial]).stdin(Stdio::piped()))?;
+        // Without the option, a file of equal size and time would not be replaced.
+        let mut rename = self.command(&["moveto", "--ignore-times", &partial, &self.path(name)]);
+        // rclone deletes the old file first, and WebDAV refuses the move if another host has written the file since.
+        rename.arg("--retries=3");
         Ok(Box::new(NewFile {
-            // Without the option, a file of equal size and time would not be replaced.
-            rename: self.command(&["moveto", "--ignore-times", &partial, &self.path(name)]),
+            rename,
             input: tool.stdin(),
             tool: Some(tool),
         }))
