@@ -3,7 +3,7 @@
 
 use std::io::Write;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 use std::time::{Duration, Instant};
 
 use quorate_lab::{BMC_PASSWORD, Host, Lab, LabOptions, VIRTUAL_ADDRESS};

@@ -162,14 +162,12 @@ fn one_server_recovers_and_the_lost_hosts_are_replaced() {
 
 /// Reinstalls a host that is off. Its old daemon must not reach the others.
 fn replace_disk(host: &Host) {
-    let links = host.links();
-    links
-        .iter()
-        .for_each(|link| host.keep_apart(*link).unwrap());
+    let separation = Fault::Separate(host.links());
+    separation.inject(host).unwrap();
     host.plug_cord().unwrap();
     host.wait_ready().unwrap();
     reinstall(host);
-    links.iter().for_each(|link| host.plug(*link).unwrap());
+    separation.repair(host).unwrap();
 }
 
 /// An rclone remote outside the site.
@@ -347,10 +345,11 @@ pub(super) fn uninstall(scene: &Scene<'_>, removal: &str) {
         operate(host, &format!("systemctl disable --now $({units})"), 0, "");
         assert!(!host.runs("quorate mariadbd haproxy garbd") && !host.has_address(VIRTUAL_ADDRESS));
     }
+    writer.run(["sync", "-f", "/etc"]).unwrap();
     Fault::PowerOff.inject(writer).unwrap();
     writer.power_on().unwrap();
     writer.wait_ready().unwrap();
-    operate(writer, "systemctl --failed --no-legend | wc -l", 0, "0\n");
+    assert_eq!(writer.shell("systemctl --failed --no-legend").unwrap(), "");
     let alone = "[mysqld]\nwsrep_on = OFF\n";
     writer
         .write("/etc/mysql/mariadb.conf.d/80-alone.cnf", alone)
