@@ -3,7 +3,9 @@
 use std::path::Path;
 
 use quorate_e2e::galera::{Services, Site};
+use quorate_e2e::saved::{bare_hosts, wait_healthy};
 use quorate_e2e::{Fault, Judge};
+use quorate_lab::Lab;
 use serde_json::{Value, json};
 
 use super::browser::{Browser, CHROMIUM};
@@ -28,22 +30,18 @@ fn a_database_site_opens_with_its_database() {
         return;
     }
     let program = Path::new(env!("CARGO_BIN_EXE_quorate"));
-    let lab = match Site::restore(
-        &Site::hosts("console-database"),
-        program,
-        Services::Database,
-        1000,
-    ) {
+    // The manual's picture has its guides' host names, and no outage from the time that a saved site was off.
+    let lab = match Lab::up(&bare_hosts("console-database", &["db1", "db2", "t1"])) {
         Err(error) if error.is_about_the_machine() => return eprintln!("SKIPPED: {error}"),
         other => other.unwrap(),
     };
-    let (site, judge, [first, second, own]) = (
-        Site::open(&lab, program).unwrap(),
-        Judge::start(&lab, program).unwrap(),
-        lab.hosts(),
-    ) else {
+    let (site, [first, second, own]) = (Site::open(&lab, program).unwrap(), lab.hosts()) else {
         unreachable!()
     };
+    site.write(Services::Database, 1000).unwrap();
+    site.up().unwrap();
+    wait_healthy(&lab).unwrap();
+    let judge = Judge::start(&lab, program).unwrap();
     site.workstation.install(own, &["curl"]).unwrap();
     serve_page(own);
     let profile = tempfile::tempdir().unwrap();
