@@ -8,12 +8,12 @@ use quorate_lab::{Host, Lab, LabError, Link};
 use serde_json::json;
 
 use super::{median, sysbench};
-use crate::Client;
 use crate::connector::Connector;
 use crate::galera::pair::{self, Side};
 use crate::galera::{self, Site, USER};
 use crate::program::{Profile, build};
 use crate::wait::{describe, failure, until};
+use crate::{Client, packages};
 
 const LOAD_S: u32 = 20;
 const THREADS: u16 = 8;
@@ -47,6 +47,8 @@ enum Part {
 impl Standby {
     /// Prints one line of JSON for each result.
     pub fn measure(&self) -> Result<(), String> {
+        packages::check_machine()?;
+        packages::ensure(&[packages::LAB, packages::SITE, &["sysbench"]].concat())?;
         let program = self
             .program
             .clone()
