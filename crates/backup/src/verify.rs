@@ -199,7 +199,7 @@ impl Tester<'_> {
         if different.is_empty() {
             return Ok(restore_ms);
         }
-        // A server has an altered routine some seconds before or after the archive.
+        // An altered routine reaches the servers and the archive some seconds apart, so a difference in that time proves nothing.
         let mut server = Server::connect(&self.config.database.socket)?;
         if routines::recorded(&mut server.0)? != self.routines {
             return Err(Error::failed("a routine was altered during the test").help("try again"));

@@ -47,7 +47,7 @@ fn changes_definitions(transaction: &Transaction) -> bool {
     let had_no_effect = words == ["DROP", "TRIGGER", "IF", "EXISTS"];
     transaction.is_ddl
         && !had_no_effect
-        // The server records its result in a replicated table.
+        // The archive gets an altered routine through `mysql.quorate_routines`.
         && !alters_routine(&transaction.statement)
         // Galera does not replicate `CREATE TABLE … SELECT` with another engine, nor any row of that table. Its conversion logs both.
         && !transaction.may_create_other_engine
@@ -82,7 +82,7 @@ pub struct Continuity {
     known: Known,
     /// Other domains have writes that Galera does not replicate.
     ignores_other_domains: bool,
-    /// The reader runs a change of a routine itself. The archive gets only the record of its result.
+    /// The reader is a standby, which runs `ALTER PROCEDURE` and `ALTER FUNCTION` itself. The archive skips them.
     attaches_routines: bool,
     /// The log has reached `last`.
     is_located: bool,
