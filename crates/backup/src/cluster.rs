@@ -12,7 +12,7 @@ use crate::{Error, Result, archiver, now_ms};
 const ABANDONED_MS: i64 = 3_600_000;
 
 /// The cluster of this host. Without a daemon, or before protocol version 3, it knows nothing and stores nothing.
-pub trait Cluster {
+pub trait Cluster: Sync {
     /// What it remembers.
     fn memory(&self) -> Option<Memory>;
     /// Replaces that. While a job runs, the cluster does not move its service for a mere preference.
@@ -23,6 +23,8 @@ pub trait Cluster {
     fn token(&self, offered: Option<&str>) -> Option<String>;
     /// The servers that have the data, this host's first.
     fn servers(&self) -> Vec<String>;
+    /// Whether the servers are known to have different accounts or definitions.
+    fn servers_differ(&self) -> bool;
     /// When a transaction last had different results on two servers.
     fn diverged_ms(&self) -> Option<i64>;
     /// Asks it to move the archiver, and gives it time to end this process.

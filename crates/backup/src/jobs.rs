@@ -166,9 +166,9 @@ fn contents(catalog: &Catalog) -> Contents {
     }
 }
 
-fn test(config: &Config) -> Result {
+fn test(config: &Config, cluster: &dyn Cluster) -> Result {
     let archive = Archive::open(&config.destination, &config.key_file)?;
-    let (test, failures) = verify::restore_test(config, &archive, &|_| {})?;
+    let (test, failures) = verify::restore_test(config, cluster, &archive, &|_| {})?;
     failures
         .iter()
         .for_each(|it| log(format!("The restore test failed {it}.")));
@@ -299,7 +299,8 @@ impl Runner<'_, '_> {
             Job::Backup => self.backup(reason.unwrap_or_default()),
             Job::Site => self.save_site(site_version),
             Job::Test => {
-                self.test = Some(self.scope.spawn(move || test(config)));
+                let cluster = self.cluster;
+                self.test = Some(self.scope.spawn(move || test(config, cluster)));
                 return true;
             }
             Job::Housekeeping => self.housekeeping(),

@@ -7,6 +7,7 @@ use quorate_status::backup::Test;
 
 use crate::archive::Archive;
 use crate::catalog::{self, Base, Catalog, Failure, Name, Tested};
+use crate::cluster::Cluster;
 use crate::compare::Snapshot;
 use crate::config::Config;
 use crate::plan::{self, Stretch, Target};
@@ -66,6 +67,7 @@ pub fn gaps(catalog: &Catalog) -> Vec<String> {
 /// One run of the restore test.
 struct Tester<'a> {
     config: &'a Config,
+    cluster: &'a dyn Cluster,
     archive: &'a Archive,
     progress: Progress<'a>,
     live: Snapshot,
@@ -81,6 +83,7 @@ struct Tester<'a> {
 /// Returns the test of the newest base backup, and the new failures of earlier ones.
 pub fn restore_test(
     config: &Config,
+    cluster: &dyn Cluster,
     archive: &Archive,
     progress: Progress<'_>,
 ) -> Result<(Test, Vec<String>)> {
@@ -100,6 +103,7 @@ pub fn restore_test(
         archive.catalog()?,
         Tester {
             config,
+            cluster,
             archive,
             progress,
             live,
@@ -203,6 +207,13 @@ impl Tester<'_> {
         let mut server = Server::connect(&self.config.database.socket)?;
         if routines::recorded(&mut server.0)? != self.routines {
             return Err(Error::failed("a routine was altered during the test").help("try again"));
+        }
+        // The backups can be another server's, and it is not known which server is right.
+        if self.cluster.servers_differ() {
+            return Err(
+                Error::failed("the servers differ, so the live data proves nothing")
+                    .help("`quorate status` shows the difference and its fix"),
+            );
         }
         let (named, more) = different.split_at(different.len().min(NAMED_MAX));
         let message = format!(

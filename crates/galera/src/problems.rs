@@ -345,7 +345,7 @@ impl Cluster {
                      consistent; to continue with them, copy its data directory and run"
                 ),
                 (Obstacle::MayBeAhead { server, .. }, None) => {
-                    format!("bring {server} back with its data; to continue without it, run")
+                    format!("bring {server} back with its data; if it is gone for good, run")
                 }
                 _ => "compare the servers with `quorate galera report`, then run".to_owned(),
             };

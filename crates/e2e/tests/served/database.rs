@@ -65,6 +65,7 @@ fn servers_apply_the_record_of_an_event_that_was_copied() {
 fn servers_that_differ_are_reported_and_repaired() {
     on_site(Services::Database, |scene| {
         scene.use_original_defaults();
+        scene.case("a restore test on a server that differs", stray_table);
         scene.case("a rolling schema change", rolling_change);
         scene.case("a MyISAM table", myisam);
         scene.case("a dump of all databases", whole_dump);
@@ -323,6 +324,23 @@ fn failing_target(scene: &Scene<'_>) {
         "{text}"
     );
     other.run(["mv", "/root/access", file.trim()]).unwrap();
+}
+
+/// The backups equal the writer, so no point may count as lost.
+fn stray_table(scene: &Scene<'_>) {
+    const TEST: &str = "quorate database verify --restore";
+    const LOCAL: &str = "SET wsrep_on = 0, sql_log_bin = 0";
+    let [_, other] = scene.roles();
+    sql(
+        other,
+        &format!("{LOCAL}; CREATE TABLE demo.stray (n INT PRIMARY KEY)"),
+    );
+    scene.wait_for_problem("galera-schemas-differ", "galera");
+    assert!(other.shell(TEST).is_err());
+    let list = other.shell("quorate database list").unwrap();
+    assert!(!list.contains("failed"), "{list}");
+    sql(other, &format!("{LOCAL}; DROP TABLE demo.stray"));
+    scene.test_restore().unwrap();
 }
 
 fn rolling_change(scene: &Scene<'_>) {

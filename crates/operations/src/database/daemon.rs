@@ -1,6 +1,6 @@
 //! The backups' records in the cluster, and `quorate database acknowledge` and `claim`.
 
-use std::cell::RefCell;
+use std::sync::OnceLock;
 use std::time::Duration;
 
 use quorate_backup::archive::Archive;
@@ -27,7 +27,7 @@ const MOVE_MS: u64 = 20_000;
 pub struct Daemon<'a> {
     context: &'a Context,
     /// It stays known while the daemon restarts.
-    token: RefCell<Option<String>>,
+    token: OnceLock<String>,
 }
 
 impl<'a> Daemon<'a> {
@@ -35,7 +35,7 @@ impl<'a> Daemon<'a> {
     pub fn new(context: &'a Context) -> Self {
         Self {
             context,
-            token: RefCell::default(),
+            token: OnceLock::new(),
         }
     }
 
@@ -120,7 +120,7 @@ impl Cluster for Daemon<'_> {
     }
 
     fn token(&self, offered: Option<&str>) -> Option<String> {
-        if self.token.borrow().is_none() {
+        if self.token.get().is_none() {
             let (state, _) = connection::fetch(self.context).ok()?;
             let (known, can_store) = (
                 state.nodes.values().find_map(|it| OWNER.on(it)),
@@ -136,9 +136,11 @@ impl Cluster for Daemon<'_> {
                 .iter()
                 .filter(|it| can_store && !update.is_on(Some(it.1)));
             let is_stored = lacking.all(|it| self.publish(&it.0.0, &update).is_ok());
-            self.token.replace(known.or(is_stored.then_some(token)));
+            if known.is_some() || is_stored {
+                self.token.get_or_init(|| token);
+            }
         }
-        self.token.borrow().clone()
+        self.token.get().cloned()
     }
 
     fn servers(&self) -> Vec<String> {
@@ -152,6 +154,15 @@ impl Cluster for Daemon<'_> {
             .filter(|it| it.is_serving() && it.name != local.name)
             .map(|it| it.name);
         [local.name.clone()].into_iter().chain(others).collect()
+    }
+
+    fn servers_differ(&self) -> bool {
+        connection::fetch(self.context).is_ok_and(|(state, local)| {
+            Roster::all(&state).iter().any(|roster| {
+                let cluster = cluster_of(roster, &state, &local);
+                !quorate_galera::contents::agree(&roster.contents(&state, &cluster))
+            })
+        })
     }
 
     fn diverged_ms(&self) -> Option<i64> {

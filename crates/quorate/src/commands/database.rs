@@ -235,8 +235,9 @@ fn check(archive: &Archive, live: Option<&Config>, context: &Context) -> Result 
     }
     let test = live.map(|config| {
         with_progress(|progress| {
-            Daemon::new(context).require_owner(archive)?;
-            verify::restore_test(config, archive, progress)
+            let daemon = Daemon::new(context);
+            daemon.require_owner(archive)?;
+            verify::restore_test(config, &daemon, archive, progress)
         })
     });
     let (test, failures) = test.transpose()?.unzip();
