@@ -337,8 +337,10 @@ fn stray_table(scene: &Scene<'_>) {
     );
     scene.wait_for_problem("galera-schemas-differ", "galera");
     assert!(other.shell(TEST).is_err());
-    let list = other.shell("quorate database list").unwrap();
-    assert!(!list.contains("failed"), "{list}");
+    let list = other.shell("quorate --json database list").unwrap();
+    let list: serde_json::Value = serde_json::from_str(&list).unwrap();
+    let points = list["tested"].as_array().unwrap();
+    assert!(points.iter().all(|it| it["state"] != "failed"), "{list}");
     sql(other, &format!("{LOCAL}; DROP TABLE demo.stray"));
     scene.test_restore().unwrap();
 }
