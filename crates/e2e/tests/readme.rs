@@ -211,6 +211,8 @@ fn an_upgrade_moves_nothing(all: [&Host; 3]) {
             ])
             .unwrap();
         type_line(host, "apt-get install ./next.deb");
+        // A user other than root has no more in PATH.
+        type_line(host, "env PATH=/usr/bin:/bin quorate --version");
         assert!(
             host.run(["dpkg-query", "--show", "quorate"])
                 .unwrap()

@@ -14,6 +14,9 @@ const APACHE: &str = "/usr/share/common-licenses/Apache-2.0";
 pub fn main_package(release: &Release) -> io::Result<PathBuf> {
     let root = Path::new(STAGE).join("quorate");
     tree::lay_out(&root, &release.program, &tree::DEBIAN)?;
+    // An operator's workstation runs it without root, and Debian gives only root /usr/sbin in PATH.
+    fs::create_dir_all(root.join("usr/bin"))?;
+    symlink("../sbin/quorate", root.join("usr/bin/quorate"))?;
     let architecture = output(Command::new("dpkg").arg("--print-architecture"))?;
     let fields = format!(
         "Depends: libc6 (>= 2.{}), {}passwd, kmod, iproute2, dbus\n\
