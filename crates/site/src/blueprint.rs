@@ -33,6 +33,7 @@ pub fn openstack_packages(distribution: &str) -> Vec<String> {
         is_tiebreaker: number == 3,
         address: Ipv4Addr::new(192, 0, 2, number).into(),
         bmc: format!("h{number}-bmc"),
+        ssh: None,
     };
     let known = distributions().into_iter().find(|it| *it == distribution);
     let blueprint = Blueprint {
@@ -40,7 +41,6 @@ pub fn openstack_packages(distribution: &str) -> Vec<String> {
         address: Some(Ipv4Addr::new(192, 0, 2, 100).into()),
         entrance_name: None,
         cloud: None,
-        ssh_user: None,
         networks: Vec::new(),
         clients: Vec::new(),
         distribution: known.unwrap_or(crate::distribution::AUTO).to_owned(),
@@ -63,6 +63,8 @@ pub struct Host {
     pub address: IpAddr,
     /// Its BMC's address.
     pub bmc: String,
+    /// Its ssh destination, if that is not its name.
+    pub ssh: Option<String>,
 }
 
 /// The choices for a site.
@@ -76,8 +78,6 @@ pub struct Blueprint {
     pub entrance_name: Option<String>,
     /// One of [`CLOUDS`], if the fence devices do not tell.
     pub cloud: Option<String>,
-    /// The user with which ssh logs in at the hosts' addresses.
-    pub ssh_user: Option<String>,
     /// Heartbeat networks.
     pub networks: Vec<String>,
     /// The networks of the clients of the database and the brokers.
@@ -135,7 +135,7 @@ impl Blueprint {
     fn site(&self, kind: &str, [role, third_role]: [&str; 2], disks: &[String]) -> String {
         let hosts = self.hosts.iter().map(|host| {
             let role = if host.is_tiebreaker { third_role } else { role };
-            json!({"name": host.name, "role": role, "address": host.address, "bmc": host.bmc, "ssh": self.ssh_user.as_ref().map(|user| format!("{user}@{}", host.address))})
+            json!({"name": host.name, "role": role, "address": host.address, "bmc": host.bmc, "ssh": host.ssh})
         });
         let cloud = self
             .cloud
@@ -188,12 +188,14 @@ pub(crate) mod tests {
 
     /// A control plane behind a load balancer, or a database for clients with a list of hosts.
     pub fn without_address(is_control_plane: bool) -> String {
-        let blueprint = Blueprint {
+        let mut blueprint = Blueprint {
             address: None,
             entrance_name: is_control_plane.then(|| "cloud.example.org".to_owned()),
-            ssh_user: Some("admin".to_owned()),
             ..blueprint(["s1", "s2", "t1"])
         };
+        for host in &mut blueprint.hosts {
+            host.ssh = Some(format!("admin@{}", host.address));
+        }
         if is_control_plane {
             blueprint.openstack()
         } else {
@@ -220,13 +222,13 @@ pub(crate) mod tests {
             is_tiebreaker: name == third,
             address: Ipv4Addr::new(10, 0, 0, number).into(),
             bmc: format!("10.0.9.{number}"),
+            ssh: None,
         };
         Blueprint {
             hosts: [(first, 1), (second, 2), (third, 3)].map(host).into(),
             address: Some(Ipv4Addr::new(10, 0, 0, 100).into()),
             entrance_name: None,
             cloud: None,
-            ssh_user: None,
             networks: vec!["10.0.1.0/24".into(), "10.0.2.0/24".into()],
             clients: vec!["10.0.5.0/24".into()],
             distribution: "debian-12".into(),

@@ -56,7 +56,7 @@ pub struct Args {
     /// The cloud that the hosts are in, for its way to move --vip and its pauses [default: that of --fence].
     #[arg(long, value_parser = CLOUDS)]
     cloud: Option<String>,
-    /// Log in as this user at the hosts' addresses. A user other than root must be allowed to run sudo without a password.
+    /// Log in to the hosts as this user. A user other than root must be allowed to run sudo without a password.
     #[arg(long, value_name = "USER")]
     ssh_user: Option<String>,
     /// What the hosts run. With `auto`, `quorate up` finds that out.
@@ -136,6 +136,8 @@ pub fn run(args: Args, context: &Context) -> Result {
             None => (text.as_str(), resolve(text, like)),
         };
         unresolved.extend(address.is_none().then_some(name));
+        // ssh knows a host's key and settings by what the operator calls it.
+        let reached_as = text.split_once('=').map_or(name, |(_, address)| address);
         hosts.push(Host {
             name: name.to_owned(),
             is_tiebreaker,
@@ -144,6 +146,7 @@ pub fn run(args: Args, context: &Context) -> Result {
                 IpAddr::V6(_) => IpAddr::from([0x2001, 0xdb8, 0, 0, 0, 0, 0, number.into()]),
             }),
             bmc: args.bmc.replace("{node}", name),
+            ssh: (args.ssh_user.as_ref()).map(|user| format!("{user}@{reached_as}")),
         });
     }
     let secrets_path = args.output.with_extension("secrets.toml");
@@ -154,7 +157,6 @@ pub fn run(args: Args, context: &Context) -> Result {
         address: args.vip,
         entrance_name: args.entrance_name,
         cloud: args.cloud,
-        ssh_user: args.ssh_user,
         networks: args.heartbeat,
         clients: args.clients,
         distribution: args.distribution,

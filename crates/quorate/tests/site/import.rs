@@ -211,6 +211,18 @@ fn a_sites_own_statements_are_checked_together_with_the_generated_ones() {
 }
 
 #[test]
+fn blueprint_lets_ssh_reach_a_host_as_the_operator_has_named_it() {
+    let directory = tempfile::tempdir().unwrap();
+    let line = "blueprint mariadb --servers localhost,db2=10.0.0.2,db3=10.0.0.3 --fence none --ssh-user admin";
+    let output = quorate(directory.path(), line);
+    assert!(output.status.success(), "{}", printed(&output));
+    let text = fs::read_to_string(directory.path().join("site.toml")).unwrap();
+    for destination in ["admin@localhost", "admin@10.0.0.2"] {
+        assert!(text.contains(&format!("ssh = \"{destination}\"")), "{text}");
+    }
+}
+
+#[test]
 fn blueprint_refuses_one_bmc_for_all_hosts_and_warns_of_a_distant_address() {
     let directory = tempfile::tempdir().unwrap();
     let here = directory.path();

@@ -174,7 +174,9 @@ impl Secrets {
         if hosts.iter().any(|name| self.fencing(name).is_empty()) {
             return Err(Error::input(
                 format!("{file} does not contain the password of the BMCs or other fence devices"),
-                format!("add the line \"{FENCING}\" = 'PASSWORD'"),
+                format!(
+                    "add the line \"{FENCING}\" = 'PASSWORD'; for hosts without such devices, write the site file with `quorate blueprint --fence none`"
+                ),
             ));
         }
         match common::fencing::levels::all(site)

@@ -197,7 +197,7 @@ fn examine(run: &Run<'_>, host: &str, adopts: bool) -> Result<Facts> {
         );
         Error::diagnosed(message, "correct the site file, or configure the interface")
     })?;
-    let updates = all("updates").into_iter().map(|_| format!("{host} installs updates automatically. That leaves out the site's services, which it would restart on all hosts at once; update those with `quorate up --upgrade`"));
+    let updates = all("updates").into_iter().map(|_| format!("{host} installs updates automatically, but not those of the site's services; install those with `quorate up --upgrade`"));
     let firewalls = all("firewall").into_iter().map(|it| format!("{host} runs {it}, which must admit the ports that `quorate up --plan` lists, and TCP port 5407"));
     Ok(Facts {
         warnings: updates
