@@ -107,7 +107,7 @@ fn repair(scene: &Scene<'_>) {
     until("status names them all", || {
         scene.quorate("status").contains("demo.of_root")
     });
-    let advice = format!("run on {}: quorate database repair-definers", writer.name());
+    let advice = format!("`quorate database repair-definers` on {}", writer.name());
     operate(other, "quorate status", 6, &advice);
     operate(
         other,
