@@ -115,7 +115,8 @@ fn an_older_site_is_repaired_by_the_advice_of_status_and_takes_the_new_defaults(
         scene.case("a small MyISAM table that keeps changing", |scene| {
             scene.application("CREATE TABLE words (id INT PRIMARY KEY, n INT) ENGINE = MyISAM; INSERT INTO words VALUES (1, 0)");
             scene.wait_for_problem("galera-not-replicated", "galera");
-            scene.refuses(("site.toml", "# defaults", "defaults = \"1.2\""), &["--yes"], 1, "does not replicate demo.words");
+            // The database's name is also its account's password, which `up` masks.
+            scene.refuses(("site.toml", "# defaults", "defaults = \"1.2\""), &["--yes"], 1, "does not replicate ******.words");
             repair_while_changing(scene, "words");
         });
         assert_eq!(scene.continuity(), before);
