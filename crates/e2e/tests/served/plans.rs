@@ -222,18 +222,20 @@ fn other_software(scene: &Scene<'_>) {
         ["quorate.service", "haproxy.service", "cron.service"].map(is_restarted),
         [false, false, true]
     );
-    host.shell("grep -x 'drain_s = 720' /etc/quorate/node.toml && dpkg -r --force-depends psmisc && mkdir -p /etc/ufw && echo ENABLED=yes >/etc/ufw/ufw.conf").unwrap();
+    host.shell("grep -x 'drain_s = 720' /etc/quorate/node.toml && dpkg -r --force-depends psmisc && systemd-run -q --unit firewalld sleep infinity").unwrap();
     host.shell("nft 'add table inet other; add chain inet other in { type filter hook input priority 0; }; add rule inet other in udp dport 5409 drop'").unwrap();
     scene.up(&["--plan"], 0, "installs updates automatically");
-    scene.up(&["--plan"], 0, "runs ufw");
+    scene.up(&["--plan"], 0, "runs firewalld");
     let leftover = "/etc/mysql/mariadb.conf.d/99-old.cnf";
     host.write(leftover, "[mysqld]\nbind-address = 0.0.0.0\n")
         .unwrap();
     scene.up(&["--plan"], 0, "overrides the site's bind_address,");
     host.run(["rm", leftover]).unwrap();
     scene.wait_for_problem("tracker-hears-nothing", host.name());
-    host.shell("nft delete table inet other; rm -r /etc/ufw; dpkg -P unattended-upgrades")
-        .unwrap();
+    host.shell(
+        "nft delete table inet other; systemctl stop firewalld; dpkg -P unattended-upgrades",
+    )
+    .unwrap();
     let hold = "import fcntl, time; f = open('/var/lib/dpkg/lock-frontend', 'w'); fcntl.lockf(f, fcntl.LOCK_EX); time.sleep(15)";
     host.run(["systemd-run", "-q", "python3", "-c", hold])
         .unwrap();
