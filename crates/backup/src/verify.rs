@@ -208,7 +208,7 @@ impl Tester<'_> {
         if routines::recorded(&mut server.0)? != self.routines {
             return Err(Error::failed("a routine was altered during the test").help("try again"));
         }
-        // The backups can be another server's, and it is not known which server is right.
+        // The backups may come from another server, and it is not known which server has the correct data.
         if self.cluster.servers_differ() {
             return Err(
                 Error::failed("the servers differ, so the live data proves nothing")

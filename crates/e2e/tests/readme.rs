@@ -211,7 +211,7 @@ fn an_upgrade_moves_nothing(all: [&Host; 3]) {
             ])
             .unwrap();
         type_line(host, "apt-get install ./next.deb");
-        // A user other than root has no more in PATH.
+        // On Debian, only root has /usr/sbin in PATH.
         type_line(host, "env PATH=/usr/bin:/bin quorate --version");
         assert!(
             host.run(["dpkg-query", "--show", "quorate"])
