@@ -183,7 +183,7 @@ fn nodes_reboot_one_at_a_time_and_not_while_one_is_needed() {
     let refusal = reboot().wait_with_output().unwrap();
     let text = String::from_utf8_lossy(&refusal.stderr);
     assert_eq!(refusal.status.code(), Some(6), "{text}");
-    assert!(text.contains("no node can run job"), "{text}");
+    assert!(text.contains("no other node can run job"), "{text}");
     assert!(lab.hosts().iter().all(|host| boots(host).len() == 1));
 
     witness.shell("quorate --yes configure delete pin").unwrap();
