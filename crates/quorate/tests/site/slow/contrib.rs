@@ -91,14 +91,17 @@ fn the_salt_state_reports_changes_truthfully_also_through_sudo() {
     };
     let workstation = write_site(&lab);
     for host in lab.hosts() {
-        let script = "set -e; useradd -m -d /var/lib/deploy -p '*' deploy; cp -r /root/.ssh ~deploy; chown -R deploy ~deploy/.ssh
-            echo 'deploy ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/deploy";
+        let script = "set -e; useradd -m -d /var/lib/deploy -p '*' deploy; cp -r /root/.ssh ~deploy; chown -R deploy ~deploy/.ssh";
         host.shell(script).unwrap();
     }
     workstation
         .edit(Workstation::SSH_CONFIG, "User root", "User deploy")
         .unwrap();
     assert!(workstation.changes(&[]).is_err(), "it worked without root");
+    for host in lab.hosts() {
+        host.shell("echo 'deploy ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/deploy")
+            .unwrap();
+    }
     let options = json!([
         "--sudo",
         "--ssh-config",
