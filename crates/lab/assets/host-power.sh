@@ -28,12 +28,13 @@ log() { echo "$(date +%s.%N) $*" >>"$dir/power.log"; }
 
 powered() { grep -qs '^populated 1' "$cgroup/cgroup.events"; }
 
-# Loop devices that carry the given image, one a line. sysfs shows the path, "(deleted)" or not.
-loops() { grep -ls "^$1\( (deleted)\)\?\$" /sys/block/loop*/loop/backing_file | cut -d/ -f4; }
+# This host's loop devices for the given image, one a line. They are found by its inode, because the kernel reports only the path below the
+# mount point once the host's mount namespace has ended. The end of the path tells the hosts' links to the shared image apart.
+loops() { losetup --noheadings --raw --output NAME,BACK-FILE --associated "$1" | grep -F "/$host/${1##*/}" | cut -d' ' -f1; }
 
 # Waits (5 s at most) until the image given is attached nowhere: a mount that still lives holds its device.
 wait_detached() {
-	for loop in $(loops "$1"); do losetup -d "/dev/$loop" 2>/dev/null; done
+	for loop in $(loops "$1"); do losetup -d "$loop" 2>/dev/null; done
 	tries=0
 	while [ -n "$(loops "$1")" ]; do
 		tries=$((tries + 1))

@@ -13,8 +13,9 @@ use crate::error::{IoContext, LabError};
 use crate::host::Host;
 use crate::interrupt;
 use crate::layout::{BMC_PASSWORD, HOSTS_MAX, Layout, Link, STATE_DEFAULT, check_name, port};
+use crate::loop_devices;
 use crate::net;
-use crate::run::{check_programs, command, output, run};
+use crate::run::{check_programs, command, output};
 use crate::vm;
 use crate::zone::{Zone, Zones};
 
@@ -538,7 +539,7 @@ fn remove(layout: &Layout) -> Result<(), LabError> {
     }
     net::remove(layout)?;
     let dir = layout.dir();
-    detach_loops(&dir)?;
+    loop_devices::detach(&dir)?;
     match fs::remove_dir_all(&dir) {
         Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
             Err(error).io("cannot remove", dir)
@@ -548,34 +549,6 @@ fn remove(layout: &Layout) -> Result<(), LabError> {
             Ok(())
         }
     }
-}
-
-/// Detaches the loop devices of images below `dir`. They may be busy until the last mount namespace is gone.
-fn detach_loops(dir: &Path) -> Result<(), LabError> {
-    for _ in 0..500 {
-        let mut left = false;
-        for entry in fs::read_dir("/sys/block")
-            .io("cannot list", "/sys/block")?
-            .flatten()
-        {
-            let backing = fs::read_to_string(entry.path().join("loop/backing_file"));
-            if backing.is_ok_and(|file| Path::new(file.trim_end()).starts_with(dir)) {
-                left = true;
-                let device = Path::new("/dev").join(entry.file_name());
-                // It may have gone by itself in the meantime.
-                let _ = run(command(["losetup", "-d"]).arg(device));
-            }
-        }
-        if !left {
-            return Ok(());
-        }
-        std::thread::sleep(std::time::Duration::from_millis(10));
-    }
-    Err(LabError::Command {
-        command: "losetup -d".to_owned(),
-        status: "still busy after 5 s".to_owned(),
-        output: dir.display().to_string(),
-    })
 }
 
 /// This process, told from a later one of the same number by its start time.

@@ -34,6 +34,7 @@ mod host;
 mod interrupt;
 mod lab;
 mod layout;
+mod loop_devices;
 mod net;
 pub mod run;
 mod saved;

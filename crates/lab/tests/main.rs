@@ -2,5 +2,6 @@
 
 mod abandoned;
 mod hosts;
+mod loop_devices;
 mod networks;
 mod saved;
