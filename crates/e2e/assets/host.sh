@@ -56,8 +56,16 @@ yields() {
     [ -n "$(leader)" ]
 }
 
-# leads SERVER: whether it leads. Any other leader yields.
-leads() { [ "$(leader)" = "$1" ] || { yields && false; }; }
+# leads SERVER: whether it leads, with all nodes online. Any other leader restarts its daemon, which hands the lead to a server.
+# Use it during maintenance, so that nothing moves. Elections would not do: the voter that joined last rarely wins one.
+leads() {
+    quorate status | grep -q '3 of 3 nodes online' || return
+    case $(leader) in
+    "$1") ;;
+    "$(hostname)") systemctl restart quorate && false ;;
+    *) false ;;
+    esac
+}
 
 # Replaces the operator's AppArmor profile with one that has only what a server needs as its package sets it up.
 confine_mariadb() {
