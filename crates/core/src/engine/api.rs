@@ -390,6 +390,8 @@ pub enum Blocked {
     FencingPeer {
         /// The peer.
         peer: NodeName,
+        /// How many earlier attempts have failed since the peer was lost.
+        failures: u32,
     },
     /// The peer's fencing for quorum failed.
     FencingFailed {

@@ -247,19 +247,19 @@ impl Pair {
         if !view.is_lost {
             return None;
         }
-        let peer = view.peer.clone();
+        let (peer, failures) = (view.peer.clone(), self.failures);
         match (&self.phase, &view.ineligible) {
-            (Phase::Fencing { .. }, _) => Some(Blocked::FencingPeer { peer }),
+            (Phase::Fencing { .. }, _) => Some(Blocked::FencingPeer { peer, failures }),
             (_, Some(why)) => Some(Blocked::NotEligible {
                 peer,
                 why: why.clone(),
             }),
-            _ if self.failures > 0 => Some(Blocked::FencingFailed {
+            _ if failures > 0 => Some(Blocked::FencingFailed {
                 peer,
-                failures: self.failures,
-                next: retries.told(self.failures),
+                failures,
+                next: retries.told(failures),
             }),
-            _ => Some(Blocked::FencingPeer { peer }),
+            _ => Some(Blocked::FencingPeer { peer, failures }),
         }
     }
 }

@@ -264,7 +264,7 @@ impl Node {
             return true;
         }
         let is_within_limit = |blocked: &Blocked| match blocked {
-            Blocked::FencingPeer { peer } => {
+            Blocked::FencingPeer { peer, .. } => {
                 now.since(since) < crate::state::devices::longest_off_ms(&self.state, peer)
             }
             _ => false,

@@ -463,7 +463,14 @@ fn said(blocked: &Blocked, is_held_back: bool, recover: &str, lost: &str) -> Wai
         },
         Blocked::Departing { peer } => Wait::RemovalUnconfirmed { peer },
         Blocked::DiskHangs { node } => Wait::DiskHung { node },
-        Blocked::FencingPeer { peer } => Wait::FencingPeer { peer },
+        Blocked::FencingPeer { peer, failures: 0 } => Wait::FencingPeer { peer },
+        Blocked::FencingPeer { peer, failures } => Wait::FencingPeerFailed {
+            peer,
+            failures,
+            next: "another attempt is running".to_owned(),
+            recover,
+            lost,
+        },
         Blocked::FencingFailed {
             peer,
             failures,

@@ -597,6 +597,25 @@ fn attempts_become_rare_until_an_operator_asks() {
     cluster.run_until("the takeover", 1_000, |c| c.leader() == Some(other.clone()));
 }
 
+/// A device that times out is asked for most of the time, so the failures must not show only between two attempts.
+#[test]
+fn a_running_attempt_reports_the_failures_before_it() {
+    let (mut cluster, leader, other) = settled(37);
+    cluster.fence_ms = None;
+    cluster.stop(&leader);
+    for attempt in 1..=3 {
+        cluster.run_until("an attempt", 60_000, |cluster| {
+            cluster.nodes[&other].fence_requests == attempt
+        });
+        cluster.run(500);
+        let running = Blocked::FencingPeer {
+            peer: leader.clone(),
+            failures: u32::try_from(attempt - 1).unwrap(),
+        };
+        assert_eq!(cluster.nodes[&other].blocked, [running]);
+    }
+}
+
 /// One direction of all links is cut, and the peer has rebooted: it is heard, and never answers. Each request against its earlier boot is void
 /// as soon as the new one speaks, but the device goes on with it, and then nobody speaks any more.
 #[test]

@@ -193,6 +193,20 @@ fn the_survivor_of_a_pair_tries_at_once_when_an_operator_asks() {
     assert!(matches!(reply, Some(Response::Done { .. })), "{reply:?}");
 }
 
+#[test]
+fn the_survivor_of_a_pair_reports_failed_fencing_while_it_tries_again() {
+    let mut cluster = Cluster::new(&["n1", "n2"], DATABASE);
+    cluster.run(1_000);
+    loses_quorum(&mut cluster, "n1");
+    for (failures, code) in [(0, "fencing-peer"), (2, "fencing-peer-failed")] {
+        let peer = "n2".into();
+        let running = Blocked::FencingPeer { peer, failures };
+        cluster.inject("n1", EngineOutput::Blocked(vec![running]));
+        let node = cluster.hosts["n1"].node.as_ref().expect("it lives");
+        assert_eq!(node.local_view().wait_codes, [code]);
+    }
+}
+
 /// The engine of n1 wants its peer powered off.
 pub(super) fn pair_fence(number: u64) -> EngineOutput {
     EngineOutput::PairFence {

@@ -356,7 +356,10 @@ fn the_survivor_of_a_pair_keeps_its_resources_after_a_slow_fencing() {
     let (since, peer) = (Millis(cluster.now), NodeName::from("n2"));
     loses_quorum(&mut cluster, "n1");
     cluster.inject("n1", contact("n2", ContactState::Lost { since }));
-    let fencing = crate::engine::Blocked::FencingPeer { peer: peer.clone() };
+    let fencing = crate::engine::Blocked::FencingPeer {
+        peer: peer.clone(),
+        failures: 0,
+    };
     cluster.inject("n1", EngineOutput::Blocked(vec![fencing]));
     cluster.run(20 * DETECTION_MS);
     let request = EngineOutput::PairFence {
