@@ -467,7 +467,7 @@ fn said(blocked: &Blocked, is_held_back: bool, recover: &str, lost: &str) -> Wai
         Blocked::FencingPeer { peer, failures } => Wait::FencingPeerFailed {
             peer,
             failures,
-            next: "another attempt is running".to_owned(),
+            next: "another attempt is running, so wait for it before you retry".to_owned(),
             recover,
             lost,
         },
