@@ -86,6 +86,10 @@ impl Node {
     ) -> Result<(), Box<Response>> {
         let peer = facts::member_named(&self.state, &node.0).unwrap_or(node);
         let peer = peer.clone();
+        let is_running = |blocked: &Blocked| matches!(blocked, Blocked::FencingPeer { peer: lost, .. } if *lost == peer);
+        if self.blocked.iter().any(is_running) {
+            return Err(Refusal::PeerBeingFenced { node: peer }.into());
+        }
         let is_it = |blocked: &Blocked| match blocked {
             Blocked::NotEligible { peer: lost, .. } => *lost == peer && self.is_fencing_held_back(),
             Blocked::FencingFailed { peer: lost, .. } => *lost == peer,

@@ -140,6 +140,8 @@ reasons! {
     FencingRefuted { node: NodeName } = "fencing-refuted", "{node} responded after it was fenced",
         "its fence device reported a false power-off; fix the device, or add another one";
     PeerReturned { node: NodeName } = "peer-returned", "{node} is responding again and was not fenced", "to fence it anyway, run `quorate fence {node}`";
+    PeerBeingFenced { node: NodeName } = "peer-being-fenced", "an attempt to fence {node} is already running",
+        "wait for its result in `quorate status`, and try again if it fails";
     PeerNeeded { node: NodeName, why: String } = "peer-needed", "this node cannot continue without {node}: {why}",
         "start {node}; if it is permanently powered off, run `quorate recover --lost {node}`";
 
@@ -197,6 +199,7 @@ impl RefusalCode {
                 | Self::HandedOver
                 | Self::NotLeader
                 | Self::LogUnavailable
+                | Self::PeerBeingFenced
         )
     }
 

@@ -16,7 +16,7 @@ reasons! {
         "start or reconnect {peer}; to power it off and continue without it, run {}", Repair "quorate fence {peer}";
     FencingPeer { peer: NodeName } = "fencing-peer", "{peer} is being fenced";
     FencingPeerFailed { peer: NodeName, failures: u32, next: String, recover: String, lost: String } = "fencing-peer-failed",
-        "{peer} is lost, and fencing it failed {failures} times; {next}",
+        "{peer} is lost, and attempt {failures} to fence it failed; {next}",
         "test its fence device with {} and retry with {}, or start {peer}; {recover} {}",
         Inspect "quorate fence check {peer}", Repair "quorate fence {peer}", LastResort "quorate recover{lost}";
     RemovalUnconfirmed { peer: NodeName } = "removal-unconfirmed",

@@ -4,6 +4,7 @@ use super::finds::{loses_quorum, silent};
 use super::*;
 use crate::api::admin::{FenceAction, Lifetime, Switch};
 use crate::api::evidence::{Evidence, FenceOutcome};
+use crate::api::reason::RefusalCode;
 use crate::base::seeded::{Bug, Careless};
 use crate::engine::{Blocked, PairFencing};
 use crate::state::{FenceRecord, Presence};
@@ -205,6 +206,24 @@ fn the_survivor_of_a_pair_reports_failed_fencing_while_it_tries_again() {
         let node = cluster.hosts["n1"].node.as_ref().expect("it lives");
         assert_eq!(node.local_view().wait_codes, [code]);
     }
+}
+
+#[test]
+fn an_order_during_a_running_attempt_is_refused_with_that_reason() {
+    let mut cluster = Cluster::new(&["n1", "n2"], DATABASE);
+    cluster.run(1_000);
+    cluster.cut("n2");
+    cluster.run(2_000);
+    loses_quorum(&mut cluster, "n1");
+    let running = Blocked::FencingPeer {
+        peer: "n2".into(),
+        failures: 1,
+    };
+    cluster.inject("n1", EngineOutput::Blocked(vec![running]));
+    let reply = cluster.ask("n1", fence("n2", FenceAction::Reboot));
+    let code = reply.as_ref().and_then(Response::refusal);
+    assert_eq!(code, Some(RefusalCode::PeerBeingFenced), "{reply:?}");
+    assert!(RefusalCode::PeerBeingFenced.is_transient());
 }
 
 /// The engine of n1 wants its peer powered off.
