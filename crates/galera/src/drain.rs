@@ -1,5 +1,6 @@
 //! Which of the writer's sessions a drain closes, and when it ends.
 
+use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 /// A pool tests a connection just before it uses it, so one that was active a moment ago is left alone.
@@ -14,12 +15,29 @@ pub struct Client {
     pub id: u64,
     /// Without the port.
     pub address: String,
+    /// The client's port.
+    pub port: u16,
     /// `None` while it logs in or runs a statement.
     pub idle: Option<Duration>,
     /// It began seconds ago, so it probably serves one request and then ends by itself.
     pub is_new: bool,
     /// It is the one by which `quorate connect` hears of a drain. That moves its other sessions, and then closes this one.
     pub is_connector: bool,
+}
+
+impl Client {
+    /// Whether the drain of the virtual address ends this session. `connected` has the clients of the address's database ports, so a
+    /// session that came through an entrance stays. Those of `servers` are drained later, unless they are a connector's.
+    #[must_use]
+    pub fn leaves_with_address(&self, servers: &[IpAddr], connected: &[SocketAddr]) -> bool {
+        // A server that resolves names shows no address to compare.
+        let Ok(address) = self.address.parse() else {
+            return true;
+        };
+        self.is_connector
+            || !servers.contains(&address)
+                && connected.contains(&SocketAddr::new(address, self.port))
+    }
 }
 
 /// What to do now.
@@ -109,6 +127,26 @@ mod tests {
             }
         );
         assert!(round(&[], Duration::ZERO, SECOND).is_last);
+    }
+
+    #[test]
+    fn only_the_sessions_at_the_address_leave_with_it() {
+        let servers = ["10.0.0.1".parse().unwrap()];
+        let connected = ["10.0.0.1:40000", "10.0.0.7:40000"].map(|it| it.parse().unwrap());
+        let leaves = |address: &str, port, is_connector| {
+            let client = Client {
+                address: address.to_owned(),
+                port,
+                is_connector,
+                ..Client::default()
+            };
+            client.leaves_with_address(&servers, &connected)
+        };
+        assert!(leaves("10.0.0.7", 40_000, false));
+        assert!(!leaves("10.0.0.7", 40_001, false), "at an entrance");
+        assert!(!leaves("10.0.0.1", 40_000, false), "a server's");
+        assert!(leaves("10.0.0.1", 40_000, true));
+        assert!(leaves("app.example.org", 40_000, false));
     }
 
     #[test]

@@ -1,6 +1,5 @@
 //! Lets the sessions of the local writer end before its role or its address moves. [`quorate_galera::drain`] decides.
 
-use std::net::IpAddr;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
@@ -14,7 +13,7 @@ const POLL_EVERY: Duration = Duration::from_millis(10);
 /// The server renews its list of transactions only if that has not been read for 100 ms.
 const TRANSACTIONS_CACHED: Duration = Duration::from_millis(110);
 const STATEMENT_LIMIT: Duration = Duration::from_secs(1);
-const CLIENTS: &str = "SELECT id, LEFT(host, LENGTH(host) - LOCATE(':', REVERSE(host))), IF(command = 'Sleep', FLOOR(time_ms), ''), \
+const CLIENTS: &str = "SELECT id, host, IF(command = 'Sleep', FLOOR(time_ms), ''), \
     info LIKE 'SELECT /* quorate connect */%' FROM information_schema.processlist WHERE host LIKE '%:%'";
 
 /// The process list does not say when a session began, but their numbers rise. This has the numbers at the last two monitors.
@@ -45,11 +44,13 @@ pub fn forget_marks(galera: &str) {
 /// The sessions that came through the network. Those up to `old_until` are not new.
 fn clients(database: &mut Database, old_until: u64) -> Result<Vec<Client>, SqlError> {
     let client = |row: Vec<String>| {
-        let [id, address, idle_ms, is_connector] = <[String; 4]>::try_from(row).ok()?;
+        let [id, host, idle_ms, is_connector] = <[String; 4]>::try_from(row).ok()?;
+        let (address, port) = host.rsplit_once(':')?;
         let id = id.parse().ok()?;
         Some(Client {
             id,
-            address,
+            address: address.to_owned(),
+            port: port.parse().ok()?,
             idle: idle_ms.parse().ok().map(Duration::from_millis),
             is_new: id > old_until,
             is_connector: is_connector == "1",
@@ -81,25 +82,21 @@ pub fn dismiss_connectors(database: &mut Database, patience: Duration) -> Result
     }
 }
 
-/// New sessions must be held back meanwhile. Those from `ignored` are neither closed nor waited for, unless they are a connector's.
+/// New sessions must be held back meanwhile. `select` removes the sessions that are neither closed nor waited for.
 pub fn drain(
     galera: &str,
     database: &mut Database,
     patience: Duration,
-    ignored: &[IpAddr],
+    select: impl Fn(&mut Vec<Client>),
 ) -> Result<(), SqlError> {
     let (began, old_until) = (
         Instant::now(),
         marks(galera).first().copied().unwrap_or(u64::MAX),
     );
     let mut transactions_read: Option<Instant> = None;
-    let is_ignored = |client: &Client| {
-        let address = client.address.parse();
-        !client.is_connector && address.is_ok_and(|address: IpAddr| ignored.contains(&address))
-    };
     loop {
         let mut clients = clients(database, old_until)?;
-        clients.retain(|client| !is_ignored(client));
+        select(&mut clients);
         let mut round = drain::round(&clients, began.elapsed(), patience);
         notify(database, &round.connectors);
         if !round.unused.is_empty()

@@ -199,7 +199,7 @@ fn close(call: &Call, writer: &str) -> Outcome {
         section.drain(writer).map_err(failure(call))?;
         let deadline = Instant::now() + quorate_galera::drain::limit(patience);
         let is_drained = server.is_some_and(|mut server| {
-            handover::drain(&call.get("galera"), &mut server, patience, &[]).is_ok()
+            handover::drain(&call.get("galera"), &mut server, patience, |_| ()).is_ok()
         });
         while !is_drained && Instant::now() < deadline && has_sessions().map_err(failure(call))? {
             std::thread::sleep(POLL_EVERY);

@@ -4,6 +4,9 @@ use std::net::IpAddr;
 
 use std::time::{Duration, Instant};
 
+use quorate_galera::drain::Client;
+
+use super::clients_of;
 use super::drain::{Answer, Ports};
 use super::sessions::Sessions;
 use crate::call::{
@@ -153,7 +156,11 @@ impl Settings {
         ports.close(Answer::Silence, &self.servers, lifetime)?;
         let deadline = Instant::now() + SESSIONS_LIMIT;
         if let Some(mut server) = server {
-            let _ = handover::drain(&call.get("galera"), &mut server, patience, &self.servers);
+            let select = |clients: &mut Vec<Client>| {
+                let connected = clients_of(&ports.ports).unwrap_or_default();
+                clients.retain(|client| client.leaves_with_address(&self.servers, &connected));
+            };
+            let _ = handover::drain(&call.get("galera"), &mut server, patience, select);
         }
         ports.wait(&self.servers, deadline).map(drop)
     }

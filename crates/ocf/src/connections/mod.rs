@@ -35,10 +35,16 @@ pub(crate) fn output(command: &mut Command) -> io::Result<String> {
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }
 
-/// `ss` for the open connections at an address of this host: at these ports, or at all if there is none.
-fn ss(address: IpAddr, ports: &[u16]) -> Command {
+/// `ss` for the open connections of this host. A filter may follow.
+fn ss_open() -> Command {
     let mut command = Command::new("ss");
     command.args(["-Htn", "state", "established", "state", "close-wait"]);
+    command
+}
+
+/// `ss` for the open connections at an address of this host: at these ports, or at all if there is none.
+fn ss(address: IpAddr, ports: &[u16]) -> Command {
+    let mut command = ss_open();
     let source = |port: &u16| format!("src {}", SocketAddr::new(address, *port));
     command.arg(match (ports, address) {
         ([], IpAddr::V4(_)) => format!("src {address}"),
@@ -51,6 +57,14 @@ fn ss(address: IpAddr, ports: &[u16]) -> Command {
 fn list(address: IpAddr, ports: &[u16]) -> io::Result<Vec<Connection>> {
     let text = output(&mut ss(address, ports))?;
     Ok(text.lines().filter_map(listed).collect())
+}
+
+/// The clients of these ports, at any address of this host: the [`shortcut`] translates the virtual address to the host's own.
+fn clients_of(ports: &[u16]) -> io::Result<Vec<SocketAddr>> {
+    let filter = Vec::from_iter(ports.iter().map(|port| format!("sport = :{port}")));
+    let text = output(ss_open().arg(filter.join(" or ")))?;
+    let connections = text.lines().filter_map(listed);
+    Ok(connections.map(|connection| connection.client).collect())
 }
 
 /// Resets connections at this end.
@@ -92,6 +106,7 @@ mod tests {
             assert_eq!(found.len(), 1, "{any}");
             assert_eq!(client.local_addr().unwrap(), found[0].client);
             assert_eq!(found[0].port, port);
+            assert!(clients_of(&[1, port]).unwrap().contains(&found[0].client));
             drop(listener.accept().unwrap());
             assert_eq!(client.read(&mut [0]).unwrap(), 0);
             assert_eq!(list(own, &[port]).unwrap(), []);

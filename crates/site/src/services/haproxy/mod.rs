@@ -209,12 +209,14 @@ fn shortcut(site: &Site, host: &str) -> Option<File> {
                 ) => Some(connections_max),
                 _ => None,
             });
+    // When the virtual address leaves, all direct connections are ended as its own. An entrance beside it therefore uses HAProxy.
+    let is_entrance_direct = site.entrances.is_some() && site.address.is_none();
     let text = template!(Words, "shortcut.nft", {
         "ip": if site.is_ipv6() { "ip6" } else { "ip" },
         "address": site.address,
         "own": site.address_of(host),
         "port": mariadb::PORT,
-        "entrance_port": site.entrances.as_ref().map(|_| site.entrance_port(mariadb::PORT)),
+        "entrance_port": is_entrance_direct.then(|| site.entrance_port(mariadb::PORT)),
         "clients": security::clients(site),
         "is_on": site.has_shortcut(),
     "connections_max": connections_max.filter(|_| site.may_have_shortcut())? / 2,
