@@ -77,9 +77,12 @@ is_broken_link() {
     [ -L "$1" ] && [ ! -e "$1" ]
 }
 
-# stop_broker_without_data LINK UNIT
+# stop_broker_without_data LINK UNIT: it is killed, because without its files RabbitMQ can take itself for the only member. A clean
+# stop would then clear the in-memory tables of queues and exchanges, which all brokers share.
 stop_broker_without_data() {
-    if is_broken_link "$1"; then systemctl stop "$2"; fi
+    is_broken_link "$1" || return 0
+    systemctl kill --signal=KILL "$2" || true
+    systemctl stop "$2"
 }
 
 # unlink_broker_data LINK MARK: allows the broker to start empty. It will need new replicas.
