@@ -77,8 +77,8 @@ is_broken_link() {
     [ -L "$1" ] && [ ! -e "$1" ]
 }
 
-# stop_broker_without_data LINK UNIT: it is killed, because without its files RabbitMQ can take itself for the only member. A clean
-# stop would then clear the in-memory tables of queues and exchanges, which all brokers share.
+# stop_broker_without_data LINK UNIT: it has nothing to flush, so it is killed. In a clean stop, a broker that takes itself for the only
+# member clears the in-memory tables of queues and exchanges, which all brokers share. One without its files may do that.
 stop_broker_without_data() {
     is_broken_link "$1" || return 0
     systemctl kill --signal=KILL "$2" || true
