@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
+use std::time::{Duration, UNIX_EPOCH};
 
 use mysql_async::Conn;
 use mysql_async::prelude::Queryable;
@@ -303,12 +303,20 @@ fn random_sessions_go_through_real_switchovers() {
             return;
         };
         // The reference may be an older MariaDB, which has other default collations.
+        let changed_ms = u64::try_from(UNIX_EPOCH.elapsed().unwrap().as_millis()).unwrap();
         for server in scene.servers() {
             sql(
                 server,
                 "SET GLOBAL character_set_collations = '', collation_server = utf8mb4_general_ci, collation_connection = utf8mb4_general_ci",
             );
         }
+        // If its server became the writer meanwhile, it would refuse schema changes that the reference accepts.
+        until("the new settings have caused a base backup", || {
+            let list = scene.servers()[0].shell("quorate --json database list");
+            let list: serde_json::Value = serde_json::from_str(&list.unwrap()).unwrap();
+            let mut bases = list["bases"].as_array().unwrap().iter();
+            bases.any(|base| base["began_ms"].as_u64().unwrap() >= changed_ms)
+        });
         let (connector, has_ended) = (scene.connector(&[USER]), &AtomicBool::new(false));
         let sides =
             [connector.socket(), reference.socket()].map(|socket| login(&socket, USER, PASSWORD));
