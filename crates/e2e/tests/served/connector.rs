@@ -302,15 +302,15 @@ fn random_sessions_go_through_real_switchovers() {
         let Some(reference) = Server::start() else {
             return;
         };
-        // The reference may be an older MariaDB, which has other default collations.
         let changed_ms = u64::try_from(UNIX_EPOCH.elapsed().unwrap().as_millis()).unwrap();
+        // The reference may be an older MariaDB, which has other default collations.
         for server in scene.servers() {
             sql(
                 server,
                 "SET GLOBAL character_set_collations = '', collation_server = utf8mb4_general_ci, collation_connection = utf8mb4_general_ci",
             );
         }
-        // If its server became the writer meanwhile, it would refuse schema changes that the reference accepts.
+        // A server that becomes the writer during a base backup refuses schema changes that the reference accepts.
         until("the new settings have caused a base backup", || {
             let list = scene.servers()[0].shell("quorate --json database list");
             let list: serde_json::Value = serde_json::from_str(&list.unwrap()).unwrap();
